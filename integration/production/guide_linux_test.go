@@ -49,6 +49,7 @@ func followGuide(s *site) {
 	group := s.hosts[:3]
 	s.survive("crashed server", func() { s.master().run(`pkill -KILL -x "redis-server|valkey-server"`) })
 	s.survive("rolling restart", s.rebootEachHost)
+	require.Regexp(s.t, `(?s)# Replication.*OK 3 usable Sentinels`, s.run(s.commands("Run commands on a server")...))
 	s.checkPermissions()
 	s.cutAllPower(group)
 	s.survive("shutdown of all hosts", func() { each(group, (*host).BeginShutdown, (*host).AwaitShutdown, (*host).Boot) })

@@ -3,11 +3,11 @@ package cli
 import (
 	"cmp"
 	"fmt"
-	"os/exec"
 
 	"gosentinel/internal/daemon"
 	"gosentinel/internal/ops/doctor"
 	"gosentinel/internal/ops/examine"
+	"gosentinel/internal/ops/shell"
 	"gosentinel/internal/sys/tlsdiag"
 )
 
@@ -63,11 +63,7 @@ func (s *session) connectExaminer(e *examine.Examiner) error {
 	if e.Login != nil {
 		e.Access.InstanceUser = e.Login.User
 	}
-	if _, err := exec.LookPath("redis-cli"); err != nil {
-		if _, err := exec.LookPath("valkey-cli"); err == nil {
-			e.Access.Client = "valkey-cli"
-		}
-	}
+	e.Access.Client = shell.Program()
 	if e.Config == nil || s.cmd.Flags().Changed("tls") || e.Config.Settings.TLS.Replication == s.reach.tls {
 		return nil
 	}

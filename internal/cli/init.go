@@ -19,7 +19,7 @@ type initOptions struct {
 	sshOptions
 	dir, from                 string
 	add, remove, renew, newCA bool
-	shards                    int
+	shards, portOffset        int
 }
 
 // Rule: M-20, M-21.
@@ -42,6 +42,9 @@ func initCommand() *cobra.Command {
   # A Redis Cluster
   gosentinel init shop 10.0.0.1 10.0.0.2 10.0.0.3 --shards 6
 
+  # A second group on the same hosts
+  gosentinel init sessions 10.0.0.1 10.0.0.2 10.0.0.3 --port-offset 100
+
   # Later, in the same directory
   gosentinel init mymaster --add 10.0.0.4
   gosentinel init mymaster --remove 10.0.0.1
@@ -60,6 +63,7 @@ func initCommand() *cobra.Command {
 	f.BoolVar(&g.NoTLS, "no-tls", false, "send passwords and data unencrypted")
 	f.BoolVar(&g.Async, "async", false, "replicate asynchronously; a failover can lose acknowledged writes")
 	f.IntVar(&o.shards, "shards", 0, "create a Redis Cluster with this fixed `number` of shards, from 3 to 64")
+	f.IntVar(&o.portOffset, "port-offset", 0, "add this `number` to every default port, such as 100 for a second group on the same hosts")
 	f.IntVar(&g.ServerPort, "server-port", 6379, "`port` of the servers; shard N has this port plus N, by default 7000+N")
 	f.IntVar(&g.ProxyPort, "proxy-port", 6380, "`port` of the proxies, to which applications connect")
 	f.IntVar(&g.SentinelPort, "sentinel-port", 26379, "`port` of the Sentinels")
@@ -114,7 +118,7 @@ func (o *initOptions) checkUsage(c *cobra.Command, args []string) error {
 	case given("witness") && !o.add:
 		return errors.New("--witness applies only to a new group and to --add")
 	}
-	for _, name := range []string{"valkey", "no-tls", "async", "server-port", "proxy-port", "sentinel-port", "probe-port"} {
+	for _, name := range []string{"valkey", "no-tls", "async", "port-offset", "server-port", "proxy-port", "sentinel-port", "probe-port"} {
 		if given(name) {
 			return fmt.Errorf("--%s applies only to a new group; an existing one has the options in group.json", name)
 		}
@@ -147,14 +151,9 @@ func (o *initOptions) run(c *cobra.Command, args []string) error {
 	case o.add:
 		steps, err = bootstrap.Add(dir, name, hosts, time.Now(), o.group.Witnesses...)
 	case c.Flags().Changed("shards"):
-		o.group.Name = name
-		if !c.Flags().Changed("server-port") {
-			o.group.ServerPort = bootstrap.ClusterPort
-		}
-		steps, err = bootstrap.CreateCluster(dir, o.group, hosts, o.shards, time.Now())
+		steps, err = bootstrap.CreateCluster(dir, o.newGroup(c, name), hosts, o.shards, time.Now())
 	default:
-		o.group.Name = name
-		steps, err = bootstrap.Create(dir, o.group, hosts, time.Now())
+		steps, err = bootstrap.Create(dir, o.newGroup(c, name), hosts, time.Now())
 	}
 	if _, ok := errors.AsType[bootstrap.InputError](err); ok {
 		return &failure{statusUsage, err}
@@ -164,6 +163,21 @@ func (o *initOptions) run(c *cobra.Command, args []string) error {
 	}
 	_, err = fmt.Fprint(c.OutOrStdout(), steps)
 	return err
+}
+
+// newGroup returns the options of a new group or cluster. A port that has its own option gets no offset.
+func (o *initOptions) newGroup(c *cobra.Command, name string) bootstrap.Group {
+	g, given := o.group, c.Flags().Changed
+	g.Name = name
+	if given("shards") && !given("server-port") {
+		g.ServerPort = bootstrap.ClusterPort
+	}
+	for flag, port := range map[string]*int{"server-port": &g.ServerPort, "proxy-port": &g.ProxyPort, "sentinel-port": &g.SentinelPort, "probe-port": &g.ProbePort} {
+		if !given(flag) {
+			*port += o.portOffset
+		}
+	}
+	return g
 }
 
 func (o *initOptions) rebuild(c *cobra.Command, dir, name string) (string, error) {

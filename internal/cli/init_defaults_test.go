@@ -2,6 +2,7 @@ package cli
 
 import (
 	"crypto/tls"
+	"encoding/json"
 	"fmt"
 	"path"
 	"path/filepath"
@@ -10,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/ops/bootstrap"
 )
 
 // generate runs init once with each list of arguments, and returns the group's files.
@@ -85,4 +88,20 @@ func TestInitCertificatesHaveTheEndpoint(t *testing.T) {
 		}
 		require.Equal(t, 6, checked, "each of three hosts has a first and a renewed certificate")
 	}
+}
+
+// Rule: M-20.
+func TestInitPortOffsetMovesEveryPort(t *testing.T) {
+	ports := func(args string) (all []int) {
+		var g bootstrap.Group
+		require.NoError(t, json.Unmarshal([]byte(generate(t, "10.0.0.1 10.0.0.2 10.0.0.3 "+args)["private/group.json"]), &g))
+		return []int{g.ServerPort, g.ProxyPort, g.SentinelPort, g.ProbePort}
+	}
+	require.Equal(t, []int{6479, 6480, 26479, 16479}, ports("--port-offset 100"))
+	require.Equal(t, []int{7100, 6480, 26479, 16479}, ports("--port-offset 100 --shards 3"))
+	require.Equal(t, []int{6479, 9000, 26479, 16479}, ports("--port-offset 100 --proxy-port 9000"))
+
+	status, out := runInit(filepath.Join(t.TempDir(), "m"), "m a b c --port-offset 50000")
+	require.Equal(t, statusUsage, status)
+	require.Contains(t, out, "invalid port")
 }

@@ -137,8 +137,9 @@ func findProfile(c *cobra.Command, systemDir string) (string, error) {
 		return personal, nil
 	}
 	found, denied := hostProfiles(systemDir)
+	group, _, _ := strings.Cut(c.Flags().Arg(0), "/") // a shard's name starts with its cluster's
 	for _, path := range found {
-		if filepath.Base(filepath.Dir(path)) == c.Flags().Arg(0) {
+		if filepath.Base(filepath.Dir(path)) == group {
 			return path, nil
 		}
 	}

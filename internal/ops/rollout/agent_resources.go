@@ -75,7 +75,7 @@ func checkListeners(service string, wanted, present []syntax.Address, runs bool)
 		listener, err := net.Listen("tcp", tried.String())
 		switch {
 		case errors.Is(err, syscall.EADDRINUSE):
-			return fmt.Errorf("%s needs port %d, which another service uses; stop and disable that service, or choose other ports with init", service, address.Port)
+			return fmt.Errorf("%s needs port %d, which another service uses; stop and disable that service, or choose other ports with init --port-offset", service, address.Port)
 		case errors.Is(err, syscall.EADDRNOTAVAIL):
 			return foreignAddress(service, address.Host)
 		case err != nil:
