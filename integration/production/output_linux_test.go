@@ -40,6 +40,9 @@ var variableParts = []struct {
 	{regexp.MustCompile(` +`), " "},
 }
 
+// loggedStep matches a step of apply in a log. A terminal, which the manual shows, keeps none.
+var loggedStep = regexp.MustCompile(`(?m)^\[\w+\] .*\n`)
+
 func maskVariableParts(output string) string {
 	for _, part := range variableParts {
 		output = part.pattern.ReplaceAllString(output, part.mask)
@@ -140,7 +143,7 @@ func TestManualShowsRealOutput(t *testing.T) {
 
 	s.run(s.commands("Change a setting")[0])
 	change := example{"docs/guides/production.md", "Change a setting"}
-	require.NoError(t, change.compare(t, change.command(t), s.withManualAddresses(s.run(change.command(t)))))
+	require.NoError(t, change.compare(t, change.command(t), s.withManualAddresses(loggedStep.ReplaceAllString(s.run(change.command(t)), ""))))
 
 	s.showFlush()
 

@@ -17,6 +17,8 @@ import (
 
 // Rule: M-120.
 func TestShellReachesEachProcessOfAGroup(t *testing.T) {
+	t.Parallel()
+	fixture.NeedsRedis(t)
 	s := site.Start(t, fixture.Bed(t), site.Options{})
 	master, replicas := s.Roles()
 	h := replicas[0]

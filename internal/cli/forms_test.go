@@ -2,6 +2,7 @@ package cli
 
 import (
 	"io"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,9 +15,8 @@ func TestFlagsAcceptCommonForms(t *testing.T) {
 	c := &cobra.Command{}
 	f := c.Flags()
 	wait, since, output := f.Bool("wait", true, ""), f.Duration("since", 0, ""), f.StringP("output", "o", "", "")
-	help := f.FlagUsages()
 	acceptCommonForms(c)
-	require.Equal(t, help, f.FlagUsages())
+	require.Equal(t, "-o, --output string --since duration --wait (default true)", strings.Join(strings.Fields(f.FlagUsages()), " "))
 	require.NoError(t, f.Parse([]string{"--Wait=NO", "--since", "7d", "-o", "JSON"}))
 	require.Equal(t, []any{false, 7 * 24 * time.Hour, "json"}, []any{*wait, *since, *output})
 	require.NoError(t, f.Parse([]string{"--wait=t"}))

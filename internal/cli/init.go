@@ -181,7 +181,7 @@ func (o *initOptions) newGroup(c *cobra.Command, name string) bootstrap.Group {
 }
 
 func (o *initOptions) rebuild(c *cobra.Command, dir, name string) (string, error) {
-	dial, err := o.dialer(0) // reading waits for nothing
+	dial, err := o.dialer(0, nil) // reading waits for nothing
 	if err != nil {
 		return "", err
 	}

@@ -79,7 +79,7 @@ func (h *agent) firstDenial(ctx context.Context, probes []probe) error {
 // verify repeats a probe that fails, unless it is denied.
 func (h *agent) verify(ctx context.Context, probes []probe) (warnings []string, err error) {
 	for _, p := range probes {
-		err = poll(ctx, probeTime, func() (string, error) {
+		err = h.await(ctx, "testing the logins and a write", probeTime, func() (string, error) {
 			err := h.try(ctx, p)
 			switch {
 			case errors.Is(err, errUntested):

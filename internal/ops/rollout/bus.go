@@ -44,10 +44,8 @@ func (r *run) blockedBus() string {
 	return ""
 }
 
-// withBlockedBus completes the reason for a wait.
-func (r *run) withBlockedBus(reason string) string {
-	return strings.TrimSuffix(reason+". "+r.blockedBus(), ". ")
-}
+// joinReasons completes the reason for a wait with the result of blockedBus.
+func joinReasons(reason, blocked string) string { return strings.TrimSuffix(reason+". "+blocked, ". ") }
 
 // unreachable connects from the host's own IP, as the nodes do with bind-source-addr.
 func unreachable(from string, addresses []string) []string {

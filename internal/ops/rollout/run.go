@@ -21,6 +21,7 @@ type Options struct {
 	Revert, Force bool
 	Timeout       time.Duration // of each wait
 	Print         func(line string)
+	Report        Reporter // may be nil
 	// Confirm returns an error if a running group must not be changed.
 	Confirm func() error
 }
@@ -41,6 +42,7 @@ type run struct {
 	Options
 	dir     *bootstrap.Directory
 	members []*member
+	phase   string // the name of the current phase of the delivery
 	// leaving has the removed hosts that respond, and unreachable the errors of the others.
 	leaving     map[string]Host
 	unreachable map[string]error
@@ -87,6 +89,7 @@ var delivery = []phase{
 func Run(ctx context.Context, dir *bootstrap.Directory, o Options) error {
 	r := &run{Options: o, dir: dir, leaving: map[string]Host{}, unreachable: map[string]error{}}
 	defer r.close()
+	defer r.hideSteps()
 	err := r.execute(ctx, preparation)
 	if ctx.Err() != nil {
 		return errors.New("interrupted. No host was changed")
@@ -98,13 +101,14 @@ func Run(ctx context.Context, dir *bootstrap.Directory, o Options) error {
 		return nil
 	}
 	clientSteps := r.clientSteps() // the delivery changes what they depend on
-	err = r.execute(ctx, delivery)
+	err = r.deliver(ctx)
 	if ctx.Err() != nil {
 		return errors.New("interrupted. A host finishes the update that it has begun; repeat the command to continue")
 	}
 	if err != nil {
 		return fmt.Errorf("%w. %sCorrect the cause, and repeat the command", err, r.undo(ctx, err))
 	}
+	r.hideSteps()
 	if r.skipsHosts() {
 		r.warn("skipped hosts keep their previous users and settings, and can become the master; run apply without --skip when they are back")
 	}
@@ -140,6 +144,22 @@ func (r *run) execute(ctx context.Context, phases []phase) error {
 	return nil
 }
 
+// deliver executes the delivery, and shows each phase.
+func (r *run) deliver(ctx context.Context) error {
+	for _, p := range delivery {
+		r.phase = p.name
+		r.showWait("")
+		for _, m := range r.members {
+			r.showIdle(m)
+		}
+		err := r.execute(ctx, []phase{p})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (r *run) close() {
 	for _, m := range r.members {
 		m.Close()
@@ -162,8 +182,10 @@ func (r *run) names() (names []string) {
 
 // await polls all members until obstacle returns "", or a service exits.
 func (r *run) await(ctx context.Context, obstacle func([]hostplan.State) string) error {
-	const reportPeriod = 10 * time.Second
-	reportedAt := time.Now()
+	// The test of the cluster bus can take seconds, so only a long wait repeats it.
+	const busPeriod = 10 * time.Second
+	testedAt, blocked := time.Now(), ""
+	defer r.showWait("")
 	err := poll(ctx, r.Timeout, func() (string, error) {
 		var group []hostplan.State
 		for _, m := range r.members {
@@ -180,14 +202,17 @@ func (r *run) await(ctx context.Context, obstacle func([]hostplan.State) string)
 			group = append(group, state)
 		}
 		reason := obstacle(group)
-		if reason != "" && time.Since(reportedAt) > reportPeriod {
-			r.Print("Waiting, because " + r.withBlockedBus(reason))
-			reportedAt = time.Now()
+		if reason == "" {
+			return "", nil
 		}
+		if time.Since(testedAt) > busPeriod {
+			blocked, testedAt = r.blockedBus(), time.Now()
+		}
+		r.showWait(joinReasons(reason, blocked))
 		return reason, nil
 	})
 	if errors.Is(err, errTimedOut) {
-		return errors.New(r.withBlockedBus(err.Error()))
+		return errors.New(joinReasons(err.Error(), r.blockedBus()))
 	}
 	return err
 }
