@@ -26,7 +26,7 @@ type shellOptions struct {
 func (w *world) shell() *cobra.Command {
 	o := &shellOptions{}
 	c := &cobra.Command{
-		Use:   "cli [MASTER] [--] [ARGUMENT...]",
+		Use:   "cli [MASTER] [options] [--] [ARGUMENT...]",
 		Short: "Run redis-cli on the master, a server or a Sentinel",
 		Long: "Runs the installed redis-cli or valkey-cli with the profile's login and\n" +
 			"certificates. It connects to the current master of MASTER, which is a group, a\n" +

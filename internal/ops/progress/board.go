@@ -62,6 +62,8 @@ type Screen struct {
 	Size func() (width, height int)
 	// Escape makes text from a host safe to print on one line.
 	Escape func(string) string
+	// Wrap splits a step into lines that fit the terminal.
+	Wrap func(text string, width int) []string
 }
 
 // Board prints lines and the current steps. In a terminal, it redraws the steps below the last line.
@@ -150,7 +152,7 @@ func (b *Board) log(rows []*row, now time.Time) {
 	}
 }
 
-// draw wraps the lines itself and stays within the screen, because the cursor can return only over lines that it has counted.
+// draw stays within the screen, because the cursor can return only over lines that it has counted.
 func (b *Board) draw(rows []*row, width, height int, now time.Time) {
 	if len(rows) == 0 {
 		return
@@ -160,10 +162,7 @@ func (b *Board) draw(rows []*row, width, height int, now time.Time) {
 	}
 	lines := []string{"Elapsed: " + seconds(b.begun, now)}
 	for _, r := range rows {
-		const indent = "  "
-		for part := range slices.Chunk([]rune(b.screen.Escape(r.text(now))), max(width-len(indent)-1, 1)) {
-			lines = append(lines, indent+string(part))
-		}
+		lines = append(lines, b.screen.Wrap(b.screen.Escape(r.text(now)), width)...)
 	}
 	lines = lines[:min(len(lines), max(height-1, 1))]
 	fmt.Fprintln(b.screen.Out, strings.Join(lines, "\n"))

@@ -13,7 +13,8 @@ import (
 
 func start(out *strings.Builder, width, height int) *Board {
 	escape := func(text string) string { return strings.ReplaceAll(text, "\x1b", "?") }
-	return Start(Screen{Out: out, Size: func() (int, int) { return width, height }, Escape: escape})
+	wrap := func(text string, _ int) []string { return strings.Split("  "+text, ", ") }
+	return Start(Screen{Out: out, Size: func() (int, int) { return width, height }, Escape: escape, Wrap: wrap})
 }
 
 func pass(d time.Duration) {
@@ -70,7 +71,7 @@ func TestTerminalKeepsOnlyPrintedLines(t *testing.T) {
 		b.Set("b", Step{Action: "queued", IsIdle: true})
 		b.Print("Updating a...")
 		pass(61 * time.Second)
-		require.Equal(t, []string{"Updating a...", "Elapsed: 1m1s", "  a: starting (1m1s); waiting, b", "  ecause it is loading", "  b: queued"}, visible(out.String()))
+		require.Equal(t, []string{"Updating a...", "Elapsed: 1m1s", "  a: starting (1m1s); waiting", "because it is loading", "  b: queued"}, visible(out.String()))
 
 		b.Set("c", Step{Action: "queued", IsIdle: true})
 		b.Set("d", Step{Action: "stopping"})
