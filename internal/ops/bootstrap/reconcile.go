@@ -74,7 +74,7 @@ func (d *deployment) isOutdated(c revision.Copy, delivered []byte, history revis
 	case isMissing && slices.Contains(passwordFiles, path.Base(c.Name)):
 		return true // deleting another user's file generates a new password, but these are never regenerated
 	}
-	return isSecret(c.Name) && history.IsBehind(c)
+	return isSecret(c.Name) && (history.IsBehind(c) || isOvertaken(c, delivered, history))
 }
 
 // belongsTo reports whether a path is in the directory of one of these hosts.

@@ -133,7 +133,7 @@ func (f Files) Incompatibility(next Files) string {
 	for _, name := range InternalPasswords {
 		if !accepts(f[name], next[name]) || !accepts(next[name], f[name]) {
 			return fmt.Sprintf("hosts with the old and the new %s would reject each other. Use the directory that created this group, "+
-				"and rotate in three steps with apply after each: append the new password, move it to the first line, delete the old one", name)
+				"restore that file in it, and change the password with apply --rotate %s", name, strings.TrimSuffix(name, ".pass"))
 		}
 	}
 	for _, name := range []string{"server.conf", "sentinel.conf"} {

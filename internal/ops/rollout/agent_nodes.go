@@ -183,15 +183,25 @@ func (s setup) askAsAdmin(ctx context.Context, command Command) (value any, err 
 	if len(s.servers) == 0 || (k < 0 && command.Shard != "") {
 		return nil, errors.New("the host has no usable configuration for that node")
 	}
-	to := s.endpointOf(s.servers[max(k, 0)])
 	if command.Shard == "" {
-		host, _, _ := net.SplitHostPort(to.address)
-		settings := &s.sentinel.Settings
-		to = endpoint{net.JoinHostPort(host, strconv.Itoa(cmp.Or(settings.TLS.Port, settings.Port))), settings.TLS.Port != 0}
+		return s.askWithAdminLogin(ctx, s.sentinelEndpoint(""), command.Words...)
 	}
+	return s.askWithAdminLogin(ctx, s.endpointOf(s.servers[k]), command.Words...)
+}
+
+// sentinelEndpoint returns the address at which the Sentinel's peers reach it. A witness has no server.
+func (s setup) sentinelEndpoint(host string) endpoint {
+	if len(s.servers) > 0 {
+		host, _, _ = net.SplitHostPort(s.serverEndpoint().address)
+	}
+	settings := &s.sentinel.Settings
+	return endpoint{net.JoinHostPort(host, strconv.Itoa(cmp.Or(settings.TLS.Port, settings.Port))), settings.TLS.Port != 0}
+}
+
+func (s setup) askWithAdminLogin(ctx context.Context, to endpoint, command ...string) (value any, err error) {
 	err = errors.New("admin.pass is missing")
 	for _, password := range hostplan.Passwords(s.files["admin.pass"]) {
-		value, err = s.ask(ctx, to, conf.Login{User: "admin", Password: password}, command.Words...)
+		value, err = s.ask(ctx, to, conf.Login{User: "admin", Password: password}, command...)
 		if survey.Code(err) != "WRONGPASS" {
 			break
 		}

@@ -19,9 +19,11 @@ type Options struct {
 	DryRun, Overwrite, Restart bool
 	// Revert allows undoing changes that the directory has not seen, and Force a risk to data or to TLS.
 	Revert, Force bool
-	Timeout       time.Duration // of each wait
-	Print         func(line string)
-	Report        Reporter // may be nil
+	// Rotate and Retire name the secrets that get a new password, and those that lose their old ones.
+	Rotate, Retire []string
+	Timeout        time.Duration // of each wait
+	Print          func(line string)
+	Report         Reporter // may be nil
 	// Confirm returns an error if a running group must not be changed.
 	Confirm func() error
 }
@@ -52,6 +54,7 @@ type run struct {
 	hasServed bool // a server has been ready during this run
 	// recreated are the lost shards that this run starts empty.
 	recreated []string
+	rotation  rotation
 }
 
 type phase struct {
@@ -67,6 +70,7 @@ var preparation = []phase{
 	{"check the hosts", (*run).checkHosts},
 	{"check the change", (*run).checkChange},
 	{"check the shards", (*run).checkShards},
+	{"plan the rotation", (*run).planRotation},
 	{"confirm", (*run).confirm},
 }
 
@@ -81,6 +85,7 @@ var delivery = []phase{
 	{"forget nodes", (*run).forgetNodes},
 	{"spread masters", (*run).spreadMasters},
 	{"verify", (*run).verify},
+	{"rotate passwords", (*run).rotatePasswords},
 }
 
 // Run brings the hosts of a group to the files in its directory.
@@ -113,6 +118,7 @@ func Run(ctx context.Context, dir *bootstrap.Directory, o Options) error {
 		r.warn("skipped hosts keep their previous users and settings, and can become the master; run apply without --skip when they are back")
 	}
 	r.Print("Up to date and ready: " + strings.Join(r.names(), ", "))
+	r.reportRotation()
 	if r.recreated != nil {
 		r.Print("To fill only the lost slots, run " + r.restoreStep() + ".")
 	}

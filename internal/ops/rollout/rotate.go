@@ -1,0 +1,278 @@
+package rollout
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"gosentinel/internal/ops/bootstrap"
+	"gosentinel/internal/ops/hostplan"
+)
+
+// allInternal stands for hostplan.InternalPasswords in Options.Rotate.
+const allInternal = "internal"
+
+// rotation has the steps that a run takes, by the name of the password file.
+type rotation map[string][]hostplan.Step
+
+func (p rotation) files() []string { return slices.Sorted(maps.Keys(p)) }
+
+func (p rotation) hasSteps() bool {
+	return slices.ContainsFunc(p.files(), func(name string) bool { return len(p[name]) > 0 })
+}
+
+// with returns the files that take a step.
+func (p rotation) with(step hostplan.Step) []string {
+	return slices.DeleteFunc(p.files(), func(name string) bool { return !slices.Contains(p[name], step) })
+}
+
+var allSteps = []hostplan.Step{hostplan.AcceptNew, hostplan.SendNew, hostplan.RetireOld}
+
+// secretList returns the names of password files as --rotate takes them.
+func secretList(files ...string) string {
+	var names []string
+	for _, file := range files {
+		names = append(names, strings.TrimSuffix(file, ".pass"))
+	}
+	return strings.Join(names, ",")
+}
+
+// passwordFiles resolves the values of an option.
+func (r *run) passwordFiles(option string, names []string) (files []string, err error) {
+	known := r.dir.PasswordFiles()
+	for _, name := range names {
+		name = strings.TrimSpace(name)
+		switch {
+		case name == allInternal:
+			files = append(files, hostplan.InternalPasswords...)
+		case known[name+".pass"] != nil:
+			files = append(files, name+".pass")
+		case known[name] != nil:
+			files = append(files, name)
+		default:
+			return nil, fmt.Errorf("%s: the group has no secret %q; use %s or any of %s", option, name, allInternal, secretList(known.Names()...))
+		}
+	}
+	return files, nil
+}
+
+// delivered returns a file as each host has it.
+func (r *run) delivered(name string) (files [][]byte) {
+	for _, m := range r.members {
+		files = append(files, m.Files()[name])
+	}
+	return files
+}
+
+// planRotation decides the steps for --rotate and --retire, and shows them.
+//
+// Rule: M-130.
+func (r *run) planRotation(context.Context) error {
+	rotated, rotateErr := r.passwordFiles("--rotate", r.Rotate)
+	retired, retireErr := r.passwordFiles("--retire", r.Retire)
+	err := errors.Join(rotateErr, retireErr)
+	if err != nil {
+		return err
+	}
+	files := r.dir.PasswordFiles()
+	r.rotation = rotation{}
+	for _, name := range rotated {
+		r.rotation[name] = hostplan.RemainingSteps(name, files[name], r.delivered(name))
+	}
+	for _, name := range retired {
+		switch {
+		case hostplan.IsInternal(name):
+			return fmt.Errorf("--retire is only for passwords that clients hold; --rotate %s also retires the old password", secretList(name))
+		case slices.Contains(rotated, name):
+			return fmt.Errorf("the clients of %s need the new password before the old one is retired, so use --rotate and --retire in separate runs", secretList(name))
+		case !hostplan.CanRetire(files[name], r.delivered(name)):
+			return fmt.Errorf("not every host has completed the change to the new password of %s; first run %s", secretList(name), r.rotateCommand(name))
+		case len(hostplan.Passwords(files[name])) > 1:
+			r.rotation[name] = []hostplan.Step{hostplan.RetireOld}
+		default:
+			r.rotation[name] = nil
+		}
+	}
+	err = r.checkRotation()
+	if err != nil {
+		return err
+	}
+	for _, step := range allSteps {
+		names := r.rotation.with(step)
+		if len(names) > 0 {
+			r.Print(fmt.Sprintf("Then, on every host: %s of %s", step, secretList(names...)))
+		}
+	}
+	r.warnOfUnfinishedRotation()
+	return nil
+}
+
+func (r *run) rotateCommand(files ...string) string {
+	return r.dir.ApplyCommand("--rotate " + secretList(files...))
+}
+
+func (r *run) checkRotation() error {
+	if len(r.rotation) == 0 {
+		return nil
+	}
+	if r.skipsHosts() {
+		return errors.New("passwords cannot be rotated or retired while a host is skipped, because it would keep the old ones and be locked out. " +
+			"Wait until that host is back, or remove it from the group with init --remove")
+	}
+	for _, m := range r.members {
+		_, err := m.CheckPasswords(nil)
+		if err != nil {
+			return fmt.Errorf("%w. A rotation needs this release of gosentinel on every host", err)
+		}
+	}
+	for _, name := range r.rotation.files() {
+		err := r.dir.Files[r.dir.Servers()[0]].CheckRotation(name)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// warnOfUnfinishedRotation names the old passwords that still work after this run.
+func (r *run) warnOfUnfinishedRotation() {
+	var unfinished []string
+	files := r.dir.PasswordFiles()
+	for _, name := range files.Names() {
+		_, isPlanned := r.rotation[name]
+		stage := hostplan.StageOf(files[name])
+		switch {
+		case isPlanned || stage == hostplan.Settled:
+		case stage == hostplan.Sent && !hostplan.IsInternal(name):
+			r.warn("the old password of " + secretList(name) + " still works. When no client uses it, run " + r.retireCommand(name))
+		default:
+			unfinished = append(unfinished, name)
+		}
+	}
+	if unfinished != nil {
+		r.warn("a password rotation is unfinished. To continue it, run " + r.rotateCommand(unfinished...))
+	}
+}
+
+func (r *run) retireCommand(name string) string {
+	return r.dir.ApplyCommand("--retire " + secretList(name))
+}
+
+// rotatePasswords takes the steps of r.rotation. Every host must be a member, and must have the directory's files.
+// The directory gets a step only when all hosts use the previous one, so any run may deliver what it finds there.
+//
+// Rule: M-131.
+func (r *run) rotatePasswords(ctx context.Context) error {
+	if len(r.rotation) == 0 {
+		return nil
+	}
+	err := r.awaitPasswords(ctx)
+	if err != nil {
+		return err
+	}
+	for _, step := range allSteps {
+		names := r.rotation.with(step)
+		if len(names) == 0 {
+			continue
+		}
+		r.Print(fmt.Sprintf("Rotating %s: %s", secretList(names...), step))
+		err = r.deliverStep(ctx, step, names)
+		if err != nil {
+			return fmt.Errorf("%s: %w", step, err)
+		}
+	}
+	return nil
+}
+
+func (r *run) deliverStep(ctx context.Context, step hostplan.Step, names []string) error {
+	err := r.beginDelivery()
+	if err != nil {
+		return err
+	}
+	err = r.dir.Rotate(step, names)
+	if err != nil {
+		return err
+	}
+	// Only these files differ from the hosts', so nothing can conflict. Without git, the revision is made anyway.
+	_, _ = r.dir.Revise(r.names(), r.sources, time.Now())
+	for _, m := range r.members {
+		m.before = m.state
+		m.plan, err = m.Check(r.update(m))
+		if err != nil {
+			return err
+		}
+		if m.plan.Restarts.Any() {
+			return errors.New(m.name + " needs a restart, which a rotation does not perform")
+		}
+		m.isDue = true
+	}
+	err = r.dir.Record(r.names())
+	if err != nil {
+		return err
+	}
+	err = r.updateHosts(ctx)
+	if err != nil {
+		return err
+	}
+	return r.awaitPasswords(ctx)
+}
+
+// updatedHost is a connection whose host has received other files since it began.
+type updatedHost struct {
+	Host
+	files hostplan.Files
+}
+
+func (h updatedHost) Files() hostplan.Files { return h.files }
+
+// beginDelivery makes a completed delivery the start of the next, and keeps the hosts locked. A rollback
+// then undoes only one step; more would lock out the hosts that keep it.
+func (r *run) beginDelivery() error {
+	r.Restart, r.updated, r.sources = false, nil, nil
+	for _, m := range r.members {
+		files := r.dir.Delivery(m.name)
+		source, err := bootstrap.ReadSource(files, r.dir.Name)
+		if err != nil {
+			return err
+		}
+		m.Host, m.plan = updatedHost{m.Host, files}, Plan{}
+		r.sources = append(r.sources, source)
+	}
+	return nil
+}
+
+// awaitPasswords waits until every host is ready, and its running programs use their password files.
+func (r *run) awaitPasswords(ctx context.Context) error {
+	const patience = 30 * time.Second // a ready program reloads a file within three seconds
+	err := r.await(ctx, hostplan.FirstProblem)
+	if err != nil {
+		return err
+	}
+	for _, m := range r.members {
+		err = poll(ctx, min(r.Timeout, patience), func() (string, error) { return m.CheckPasswords(r.rotation.files()) })
+		if err != nil {
+			return fmt.Errorf("%s: %w", m.name, err)
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// reportRotation says what the rotation has achieved, and what the operator does next.
+func (r *run) reportRotation() {
+	var complete []string
+	files := r.dir.PasswordFiles()
+	for _, name := range r.rotation.files() {
+		if hostplan.StageOf(files[name]) == hostplan.Settled {
+			complete = append(complete, name)
+			continue
+		}
+		r.Print(r.dir.HandOut(name) + " The old password works until you run: " + r.retireCommand(name))
+	}
+	if complete != nil {
+		r.Print("The hosts accept only the current password of " + secretList(complete...) + ".")
+	}
+}
