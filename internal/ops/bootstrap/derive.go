@@ -22,10 +22,15 @@ import (
 // derive returns a host's directory. Its certificate and key, and files that an operator has added, stay.
 //
 // Rule: M-51.
-func (d *deployment) derive(host string, serverConfig []byte, now time.Time) (directory, error) {
+func (d *deployment) derive(host string, now time.Time) (directory, error) {
 	wanted := directory{}
-	for name, text := range d.shared {
-		wanted[name] = d.expand(text, host)
+	supplied := d.supply(host).Files
+	for name, text := range supplied {
+		wanted[name] = d.expand([]byte(text), host)
+	}
+	serverConfig, err := d.withPasswords([]byte(supplied["server.conf"]))
+	if err != nil {
+		return nil, err
 	}
 	wanted["server.conf"] = d.expand(serverConfig, host)
 	if slices.Contains(d.Witnesses, host) {

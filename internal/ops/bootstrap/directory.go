@@ -204,7 +204,7 @@ func (d *deployment) save(now time.Time) (map[string]hostplan.Files, error) {
 	if err != nil {
 		return nil, err
 	}
-	serverConfig, err := d.withPasswords(d.shared["server.conf"])
+	_, err = d.withPasswords(d.shared["server.conf"]) // here, an error has the line number of the operator's file
 	if err != nil {
 		return nil, err
 	}
@@ -220,7 +220,7 @@ func (d *deployment) save(now time.Time) (map[string]hostplan.Files, error) {
 	}
 	hosts := map[string]hostplan.Files{}
 	for _, host := range d.Hosts {
-		all[host], err = d.derive(host, serverConfig, now)
+		all[host], err = d.derive(host, now)
 		if err != nil {
 			return nil, err
 		}

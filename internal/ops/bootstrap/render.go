@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"gosentinel/internal/base/invariant"
+	"gosentinel/internal/ops/defaults"
 	"gosentinel/internal/ops/hostplan"
 	"gosentinel/internal/wire/syntax"
 )
@@ -44,7 +45,7 @@ func (d *deployment) view() view {
 }
 
 var templates = sync.OnceValue(func() *template.Template {
-	functions := template.FuncMap{"address": joinPort, "local": localPath, "plus": func(a, b int) int { return a + b }}
+	functions := template.FuncMap{"address": joinPort, "local": localPath, "stamp": defaults.Stamp, "plus": func(a, b int) int { return a + b }}
 	return template.Must(template.New("").Funcs(functions).ParseFS(templateFiles, "templates/*"))
 })
 

@@ -14,7 +14,7 @@ var pureFolders = []string{"internal/base", "internal/wire", "internal/rules"}
 // purePackages are the deterministic packages elsewhere. Their subpackages are not included.
 var purePackages = []string{
 	"cluster", "conf", "guard", "quorum", "replication", "sentinel",
-	"internal/ops/doctor", "internal/ops/drain", "internal/ops/hostplan", "internal/ops/retention", "internal/ops/revision",
+	"internal/ops/defaults", "internal/ops/doctor", "internal/ops/drain", "internal/ops/hostplan", "internal/ops/retention", "internal/ops/revision",
 	"internal/proxy/catalog", "internal/proxy/commit", "internal/proxy/isolation", "internal/proxy/slots", "internal/testkit/sim",
 }
 
