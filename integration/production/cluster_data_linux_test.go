@@ -237,6 +237,7 @@ func TestInitShardsLeaveAStalledDisk(t *testing.T) {
 // Rule: M-103.
 func TestInitShardsFromTheLastReleaseAndRollback(t *testing.T) {
 	tier.Nightly(t)
+	needsCelery(t)
 	previous := fixture.Released(t, fixture.Releases[len(fixture.Releases)-1])
 	s := &shop{site: newSite(t, fixture.Programs)}
 	s.members = s.hosts[:3:3]
@@ -244,14 +245,18 @@ func TestInitShardsFromTheLastReleaseAndRollback(t *testing.T) {
 	install(previous)
 	s.run(previous+strings.NewReplacer("gosentinel", "", "--shards 6", "--shards 3").Replace(s.commands("Create a cluster")[0]), previous+" apply shop")
 	s.startWriter()
+	awaitTasks, files := s.startCelery("shop", "{unacked}"), s.operatorFiles("shop")
 	install(s.programs.Ours)
 	s.step("upgrade", func() { s.run(applyShop + " --restart") })
 	s.awaitHealthy()
+	awaitTasks()
+	require.Equal(t, files, s.operatorFiles("shop"))
 	s.afterReplication("restart", func() { each(s.members, (*host).BeginShutdown, (*host).AwaitShutdown, (*host).Boot) })
 	s.onMembers("gosentinel ready --wait 2m")
 	install(previous)
 	s.step("rollback", func() { s.run(previous + " apply shop --restart") })
 	s.awaitHealthy()
+	awaitTasks()
 	s.requireLayout()
 }
 

@@ -337,7 +337,7 @@ func TestCheckoutOfAnEarlierReleaseWithCRLF(t *testing.T) {
 	require.NoError(t, os.Chmod(filepath.Join(root, "private/ca.key"), 0o644))
 	d := derive(t, root)
 	defer d.Close()
-	require.Equal(t, before["b.test/server.conf"], string(d.Files["b.test"]["server.conf"]))
+	require.Equal(t, upgradedTree(t, "../../../testdata/releases/b5fb9af5/group")["b.test/server.conf"], string(d.Files["b.test"]["server.conf"]))
 	require.Regexp(t, "app.pass has a leading or trailing space.*ca.key are readable", fmt.Sprint(d.Warnings()))
 }
 

@@ -20,10 +20,36 @@ type line struct {
 
 func parse(file, text string) (lines []line) {
 	for k, raw := range strings.Split(text, "\n") {
-		words, _ := syntax.Words(strings.TrimSpace(strings.TrimPrefix(raw, syntax.BOM))) // the host's check reports unbalanced quotes
-		lines = append(lines, line{file: file, number: k + 1, text: raw, words: words})
+		lines = append(lines, line{file: file, number: k + 1, text: raw, words: wordsOf(raw)})
 	}
 	return lines
+}
+
+// wordsOf returns no words for a comment, or for unbalanced quotes, which the host's check reports.
+func wordsOf(text string) []string {
+	text = strings.TrimSpace(strings.TrimPrefix(text, syntax.BOM))
+	isOwnSetting := strings.HasPrefix(strings.ToLower(text), "#gosentinel")
+	if !isOwnSetting {
+		words, _ := syntax.Words(text)
+		return words
+	}
+	words, _ := syntax.Words(text[1:])
+	if len(words) > 0 {
+		words[0] = "#" + words[0]
+	}
+	return words
+}
+
+// extend appends words to the line. It drops a trailing comment, which would hide them.
+func (l *line) extend(words string) {
+	for k, c := range l.text {
+		if c == '#' && strings.HasSuffix(strings.ReplaceAll(l.text[:k], "\t", " "), " ") && slices.Equal(wordsOf(l.text[:k]), l.words) {
+			l.text = l.text[:k]
+			break
+		}
+	}
+	l.text = strings.TrimSpace(l.text) + " " + words
+	l.words = wordsOf(l.text)
 }
 
 func (l line) place() string { return fmt.Sprintf("%s:%d", l.file, l.number) }

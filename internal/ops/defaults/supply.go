@@ -126,11 +126,11 @@ func (d Directory) lacks(setting string) bool {
 	return true
 }
 
-// replace changes only the first line with the old default, so a later line still wins, even with the same value.
+// replace changes an old default, unless the operator has edited it or added a second line, even with the same value.
 func (f *file) replace(c Change) {
 	old := c.Key + " " + c.Old
 	k := index(f.lines, c.Key)
-	if k < 0 || !f.lines[k].is(old) {
+	if k < 0 || !f.lines[k].is(old) || index(f.lines[k+1:], c.Key) >= 0 {
 		return
 	}
 	wanted, exists := last(f.template, c.Key)

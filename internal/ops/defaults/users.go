@@ -108,8 +108,7 @@ func (f *file) grant(c Change) {
 	case missing == "":
 	case isDue && user.file == f.name && !isNarrowed(rules, f.originalRules(template, c.Key)):
 		k := slices.IndexFunc(f.lines, func(l line) bool { return l.number == user.number && l.text == user.text })
-		f.lines[k].text = strings.TrimSpace(user.text) + " " + missing
-		f.lines[k].words = slices.Concat(user.words, strings.Fields(missing))
+		f.lines[k].extend(missing)
 		f.supplied = append(f.supplied, Supplied{File: f.name, Key: c.Key, Grant: missing})
 	case isInternal || (isDue && isOn(rules)):
 		f.withhold("%s: %s lacks %s, which this release needs; apply does not widen a user that you have restricted or moved, so append that to the line", user.place(), c.Key, missing)
