@@ -60,7 +60,8 @@ func TestEveryChangeOfATemplateReachesEarlierEditions(t *testing.T) {
 	require.NotEmpty(t, editions)
 	functions := template.FuncMap{"plus": func(a, b int) int { return a + b }, "stamp": func() string { return "" }}
 	for _, edition := range editions {
-		old := template.Must(template.New("").Funcs(functions).ParseGlob(edition + "/*"))
+		files := []string{"parts", "backup.env", "profile", "sentinel.conf", "server.conf", "server.env", "supervisor.conf"}
+		old := template.Must(template.New("").Funcs(functions).ParseFS(os.DirFS(edition), files...))
 		for kind := range 32 {
 			d := newDeployment("", testGroup)
 			d.Hosts, d.NoTLS, d.Async, d.Valkey = shopHosts, kind&1 != 0, kind&2 != 0, kind&4 != 0

@@ -43,7 +43,7 @@ func (d Directory) edition(file string) Edition {
 	}
 	text := d.normalized()
 	latest := max(oldest, stampOf(text))
-	for edition, texts := range marks {
+	for edition, texts := range marks { // the order does not matter
 		if slices.ContainsFunc(texts, func(mark string) bool { return strings.Contains(text, mark) }) {
 			latest = max(latest, edition)
 		}
@@ -62,7 +62,7 @@ func stampOf(text string) (latest Edition) {
 // normalized returns the lines of all shared files in no particular order, in lower case and with single spaces.
 func (d Directory) normalized() string {
 	var all strings.Builder
-	for _, text := range d.Files {
+	for _, text := range d.Files { // the order does not matter
 		for line := range strings.Lines(strings.ToLower(text)) {
 			all.WriteString(strings.Join(strings.Fields(line), " ") + "\n")
 		}

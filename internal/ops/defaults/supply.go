@@ -116,7 +116,7 @@ func (f *file) effective() (all []line, isComplete bool) {
 func (d Directory) lacks(setting string) bool {
 	setting = strings.ReplaceAll(setting, "NAME", d.Name)
 	key, _, _ := strings.CutLast(setting, " ")
-	for name, text := range d.Files {
+	for name, text := range d.Files { // the order does not matter
 		all, _ := d.withIncludes(parse(name, text), map[string]bool{})
 		l, _ := last(all, key)
 		if l.is(setting) {
