@@ -11,6 +11,8 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/sys/secretfile"
+	"gosentinel/internal/wire/acl"
+	"gosentinel/internal/wire/command"
 )
 
 // passwordVariable is the environment variable that holds the password for the Sentinels.
@@ -48,7 +50,7 @@ func (r *reach) configPassword(c *cobra.Command) string {
 	switch {
 	case user == "default":
 		file = state.SecretFiles.Find(conf.RequirePassFile, "")
-		inline = state.RequirePass.Reveal()
+		inline = r.requirePass.Reveal()
 	case file == nil && user == state.SentinelUser:
 		file = state.SecretFiles.Find(conf.SentinelPassFile, "")
 		inline = state.SentinelPass.Reveal()
@@ -69,6 +71,20 @@ func (r *reach) configPassword(c *cobra.Command) string {
 		return inline
 	}
 	return state.DefaultPassword() // the user may share it
+}
+
+// currentRequirePass returns the default user's inline password. ACL SETUSER leaves requirepass outdated,
+// and saves only hashes, so it prefers sentinel-pass if the file has the hash of that.
+//
+// Rule: O-61.
+func currentRequirePass(cfg *conf.Config) conf.Secret {
+	users := acl.New(command.NewTable(), false)
+	_, err := users.Apply(cfg.Users)
+	user, peerPassword := users.User(acl.DefaultUser), cfg.State.SentinelPass
+	if err == nil && !user.NoPass() && user.Accepts([]byte(peerPassword.Reveal())) {
+		return peerPassword
+	}
+	return cfg.State.RequirePass
 }
 
 // withLoginAdvice explains a failed login if --config was expected to provide the password.

@@ -43,6 +43,7 @@ type reach struct {
 	certificate, privateKey string
 	configTLS               tlsconf.Settings // from --config; the flags override it
 	configState             *conf.State      // from --config; nil without it
+	requirePass             conf.Secret      // the inline password of the default user in --config
 }
 
 func (r *reach) register(c *cobra.Command) {
@@ -194,7 +195,7 @@ func (r *reach) readConfig(c *cobra.Command) error {
 	if port == 0 && s.UnixSocket != "" && !given("socket") {
 		r.socket = s.UnixSocket
 	}
-	r.configState = &cfg.State
+	r.configState, r.requirePass = &cfg.State, currentRequirePass(cfg)
 	if secure {
 		r.tls, r.configTLS = true, daemon.TLSSettings(t.WithPassphrases(cfg.State.SecretFiles))
 	}

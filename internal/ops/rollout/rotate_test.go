@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/ops/hostplan"
+	"gosentinel/internal/testkit/tier"
 )
 
 var rotateInternal = Options{Rotate: []string{"internal"}}
@@ -65,6 +66,7 @@ func TestRotateInternalPasswords(t *testing.T) {
 
 // Rule: M-130, M-131.
 func TestInterruptedRotation(t *testing.T) {
+	tier.Gate(t)
 	// Each step has three checks, installs and password tests. This fails one of each kind.
 	for number := 8; number <= 33; number += 3 {
 		for _, next := range []string{"own", "clone"} {
