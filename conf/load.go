@@ -40,6 +40,8 @@ type Config struct {
 	Log []LogLine
 	// Saved describes the state file, if there is one.
 	Saved SavedState
+
+	lines []string // stripped, including those of includes and options; see NewReload
 }
 
 // Default is the configuration of an empty file, before any host is asked: Dir
@@ -198,6 +200,7 @@ func (l *loader) text(file, text string) error {
 		p := place{file, n, raw}
 		l.begin(p)
 		l.all.line(p)
+		l.cfg.lines = append(l.cfg.lines, p.text())
 		l.warnCarriageReturn()
 		message, err := l.line(p.text())
 		if err != nil {

@@ -160,6 +160,7 @@ func (s *startup) connect(p *service, table *command.Table, users *acl.Users, ma
 	p.reports.isCluster = newLookout(p.node, core).hasCluster
 	options.History = func(args [][]byte) resp.Value { return p.reports.command(args, server.Shows) }
 	options.Settings = func(args [][]byte) resp.Value { return p.node.settings(core, args) }
+	options.Reloader = newReloader(p, core, table)
 	options.SaveUsers = s.conf.State.StateFile != "" && s.set.ACLFile == ""
 	options.External = s.conf.State.ExternalAddresses
 	options.MaxClients = maxClients

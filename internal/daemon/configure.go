@@ -50,6 +50,7 @@ func (s *startup) configure() error {
 		}
 		in.Stdin = s.stdin
 	}
+	s.input = in
 	if err := s.load(host, in); err != nil {
 		return err
 	}

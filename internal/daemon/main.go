@@ -67,6 +67,8 @@ func (a abort) Error() string { return strings.Join(a, "; ") }
 // startup is a start under way; its methods are the steps of C-46's table, in
 // the order of 7.2.4.
 type startup struct {
+	input conf.Input // what the configuration was loaded from
+
 	args  []string // with the program's name
 	std   Streams
 	dir   string // current directory at first

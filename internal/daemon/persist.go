@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"gosentinel/conf"
@@ -42,6 +43,8 @@ type persister struct {
 	hears  func(*conf.State) // is told what is written; nil = nobody is
 	jobs   chan saveJob      // the loop never has more than one under way
 	report func(saveResult)  // called from the persister's goroutine
+
+	reloaded atomic.Pointer[conf.Config] // replaces values after SENTINEL RELOAD
 
 	known      []byte       // the file at startup, or as last written
 	written    sentinel.Seq // covered by the last write
@@ -152,7 +155,19 @@ func (p *persister) render(old []byte, state conf.State) []byte {
 	if p.users != nil {
 		users = p.users()
 	}
-	return conf.Rewrite(old, p.values, users, state)
+	values := p.values
+	if cfg := p.reloaded.Load(); cfg != nil {
+		values, state.Main = cfg.Values, cfg.State.Main
+	}
+	return conf.Rewrite(old, values, users, state)
+}
+
+// configured returns the values of the config file that is in use.
+func (p *persister) configured() conf.Values {
+	if cfg := p.reloaded.Load(); cfg != nil {
+		return cfg.Values
+	}
+	return p.values
 }
 
 // told logs how a job ended.

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"log/slog"
+	"slices"
 	"sync"
 
 	"gosentinel/conf"
@@ -54,26 +55,44 @@ func applyPasswordFiles(users *acl.Users, files conf.SecretFiles, log *slog.Logg
 //
 // Rule: C-160.
 func (p *service) watchSecrets() {
-	files := p.conf.State.SecretFiles
-	var watchers []*secretfile.Watcher
-	for _, f := range files {
-		watchers = append(watchers, secretfile.Watch(f))
+	if len(p.conf.State.SecretFiles) == 0 && p.conf.State.StateFile == "" {
+		return // no reload can add a file
 	}
-	for len(watchers) > 0 && wait(p.ctx, filewatch.Interval) {
-		for _, w := range watchers {
-			reloaded, err := w.Poll()
-			if err != nil {
-				p.log.Warn("Cannot reload " + w.File.String() + "; keeping the previous password: " + err.Error())
-			}
-			if reloaded {
-				files = files.With(w.File)
-				p.applySecret(w.File, files)
-				p.log.Info("Reloaded " + w.File.String() + " from " + w.File.Path)
-				warning := w.File.Warning()
-				if warning != "" {
-					p.log.Warn("WARNING: " + warning)
-				}
-			}
+	for wait(p.ctx, filewatch.Interval) {
+		p.pollSecrets()
+	}
+}
+
+func (p *service) pollSecrets() {
+	p.secretsMu.Lock()
+	defer p.secretsMu.Unlock()
+	for _, w := range p.secrets {
+		reloaded, err := w.Poll()
+		if err != nil {
+			p.log.Warn("Cannot reload " + w.File.String() + "; keeping the previous password: " + err.Error())
+		}
+		if !reloaded {
+			continue
+		}
+		var files conf.SecretFiles
+		for _, each := range p.secrets {
+			files = append(files, each.File)
+		}
+		p.applySecret(w.File, files)
+		p.log.Info("Reloaded " + w.File.String() + " from " + w.File.Path)
+		warning := w.File.Warning()
+		if warning != "" {
+			p.log.Warn("WARNING: " + warning)
+		}
+	}
+}
+
+// watchUserFiles follows the users' password files of a reloaded configuration. The caller holds secretsMu.
+func (p *service) watchUserFiles(files conf.SecretFiles) {
+	p.secrets = slices.DeleteFunc(p.secrets, func(w *secretfile.Watcher) bool { return w.File.Setting == conf.UserPassFile })
+	for _, f := range files {
+		if f.Setting == conf.UserPassFile {
+			p.secrets = append(p.secrets, secretfile.Watch(f))
 		}
 	}
 }

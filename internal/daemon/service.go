@@ -16,6 +16,7 @@ import (
 	"gosentinel/internal/daemon/logging"
 	"gosentinel/internal/daemon/process"
 	"gosentinel/internal/daemon/trace"
+	"gosentinel/internal/sys/secretfile"
 	"gosentinel/internal/sys/strerror"
 	"gosentinel/sentinel"
 )
@@ -37,6 +38,10 @@ type service struct {
 	events   *eventFeed // nil without HTTP
 	started  atomic.Bool
 
+	// secretsMu guards secrets, and is held during a reload, so that no older password overtakes a newer one.
+	secretsMu sync.Mutex
+	secrets   []*secretfile.Watcher
+
 	ctx  context.Context // done when the process is to end
 	stop context.CancelFunc
 	kept sync.WaitGroup // the proxies
@@ -54,6 +59,9 @@ func (p *service) run() int {
 	if p.tls != nil {
 		go p.tls.watch(p.ctx, p.log)
 		go p.reportCertificates()
+	}
+	for _, f := range p.conf.State.SecretFiles {
+		p.secrets = append(p.secrets, secretfile.Watch(f))
 	}
 	go p.watchSecrets()
 	if os.Getenv("GOGC") == "" {

@@ -77,7 +77,7 @@ func (n *node) settings(core *sentinel.Core, args [][]byte) resp.Value {
 	n.hand.Lock()
 	state, _ := core.Durable()
 	n.hand.Unlock()
-	list := conf.Describe(n.persister.values, state, name)
+	list := conf.Describe(n.persister.configured(), state, name)
 	if len(list) == 0 || len(args) == 3 && name == "" {
 		return resp.Err("ERR No such master with that name")
 	}

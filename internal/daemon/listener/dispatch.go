@@ -38,7 +38,7 @@ func handlers(t *command.Table) (list [command.MaxCommands]handler) {
 		"ping": pingCommand, "auth": authCommand, "hello": helloCommand, "info": infoCommand, "shutdown": shutdownCommand,
 		"subscribe": subscribeCommand, "psubscribe": subscribeCommand, "unsubscribe": unsubscribeCommand, "punsubscribe": unsubscribeCommand,
 		"sentinel|get-master-addr-by-name": viewCommand, "sentinel|help": helpCommand, "sentinel|history": historyCommand, "sentinel|proxy": proxyCommand,
-		"sentinel|settings": settingsCommand, "acl|help": helpCommand, "client|help": helpCommand, "command|help": helpCommand,
+		"sentinel|settings": settingsCommand, "sentinel|reload": reloadCommand, "acl|help": helpCommand, "client|help": helpCommand, "command|help": helpCommand,
 	}
 	for _, more := range []map[string]handler{byName, aclHandlers(), clientHandlers(), commandHandlers()} {
 		for name, h := range more {

@@ -68,6 +68,8 @@ type Options struct {
 	Proxy func(args [][]byte) resp.Value
 	// Settings answers SENTINEL SETTINGS. It may wait for the loop; any goroutine calls it.
 	Settings func(args [][]byte) resp.Value
+	// Reloader answers SENTINEL RELOAD.
+	Reloader Reloader
 	// SaveUsers makes ACL SETUSER and ACL DELUSER save the state before they reply.
 	SaveUsers bool
 	// Shutdown is called, once, for SHUTDOWN. It must not wait for the Server.

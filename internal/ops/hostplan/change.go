@@ -149,7 +149,7 @@ func (f Files) Incompatibility(next Files) string {
 // internalPort describes the port on which the other hosts reach the program that reads a file.
 func (f Files) internalPort(name string) string {
 	values := map[string]string{"port": "(unset)", "tls-port": "(unset)"}
-	for _, line := range f.startupLines(name) {
+	for _, line := range f.lines(name) {
 		words, _ := syntax.Words(strings.ToLower(line))
 		if len(words) == 2 {
 			values[words[0]] = words[1]
@@ -161,45 +161,75 @@ func (f Files) internalPort(name string) string {
 	return "port " + values["port"] + " without TLS"
 }
 
-// Restarts are the services of a host that must restart.
-type Restarts struct{ Server, Sentinel bool }
+// Restarts are the services of a host that must restart, or reload their files.
+type Restarts struct {
+	Server, Sentinel bool
+	// Reload says that the Sentinel applies sentinel.conf while it runs.
+	Reload bool `json:",omitempty"`
+	// Consensus says that the reload changes the quorum or synchronous mode. Like a restart, that needs all hosts.
+	Consensus bool `json:",omitempty"`
+}
 
 // Any reports whether a service restarts.
 func (r Restarts) Any() bool { return r.Server || r.Sentinel }
 
-// Running programs have discovered these addresses, so a changed list of hosts needs no restart.
-var (
-	seedLine       = regexp.MustCompile(`^(sentinel (known-replica .*|\S+:\d+)|#gosentinel cluster-seed .*)$`)
-	monitorAddress = regexp.MustCompile(`^(sentinel monitor \S+) \S+|^(#gosentinel cluster \S+) \S+ \S+`)
-)
+// A running supervisor has discovered the Sentinels, so a changed list of hosts needs no restart.
+var supervisorSeed = regexp.MustCompile(`^sentinel \S+:\d+$`)
 
-// startupLines returns what a program reads from a file only when it starts.
-func (f Files) startupLines(name string) (lines []string) {
-	for _, line := range slices.DeleteFunc(Directives(f[name]), seedLine.MatchString) {
-		lines = append(lines, monitorAddress.ReplaceAllString(line, "$1$2"))
-		words, _ := syntax.Words(line)
-		if len(words) != 2 || !slices.Contains([]string{"include", "aclfile"}, strings.ToLower(words[0])) {
-			continue
-		}
-		for _, other := range f.Names() {
-			isIncluded, _ := path.Match(path.Base(words[1]), path.Base(other))
-			if isIncluded {
-				lines = append(lines, Directives(f[other])...)
-			}
+// lines returns the directives of a file and of those that it includes, without a supervisor's seeds.
+func (f Files) lines(name string) (lines []string) {
+	for _, line := range slices.DeleteFunc(Directives(f[name]), supervisorSeed.MatchString) {
+		lines = append(append(lines, line), f.namedBy("include", line)...)
+	}
+	return lines
+}
+
+// namedBy returns the directives of the files that a line names, if it has that keyword.
+func (f Files) namedBy(keyword, line string) (lines []string) {
+	words, _ := syntax.Words(line)
+	if len(words) != 2 || !strings.EqualFold(words[0], keyword) {
+		return nil
+	}
+	for _, other := range f.Names() {
+		isNamed, _ := path.Match(path.Base(words[1]), path.Base(other))
+		if isNamed {
+			lines = append(lines, Directives(f[other])...)
 		}
 	}
 	return lines
+}
+
+// sentinelLines counts the users of an ACL file as startup lines, because a reload leaves them alone.
+func (f Files) sentinelLines() conf.Lines {
+	all := f.lines("sentinel.conf")
+	sorted := conf.ClassifyLines(all)
+	for _, line := range all {
+		sorted.Startup = append(sorted.Startup, f.namedBy("aclfile", line)...)
+	}
+	return sorted
+}
+
+// SentinelRestartReasons returns the changes that a running Sentinel cannot apply, without secrets.
+func (f Files) SentinelRestartReasons(next Files) []string {
+	text := func(files Files) []byte { return []byte(strings.Join(files.sentinelLines().Startup, "\n")) }
+	reasons := Difference(text(f), text(next))
+	if f.HasScripts() != next.HasScripts() {
+		reasons = append(reasons, "the permission to run scripts")
+	}
+	return reasons
 }
 
 // Restarts leaves out server.conf, which only a server can judge.
 //
 // Rule: M-52.
 func (f Files) Restarts(next Files) Restarts {
-	differs := func(name string) bool { return !slices.Equal(f.startupLines(name), next.startupLines(name)) }
-	return Restarts{
-		Server:   differs("supervisor.conf") || differs("server.env"),
-		Sentinel: differs("sentinel.conf") || f.HasScripts() != next.HasScripts(),
+	differs := func(name string) bool { return !slices.Equal(f.lines(name), next.lines(name)) }
+	r := Restarts{Server: differs("supervisor.conf") || differs("server.env"), Sentinel: len(f.SentinelRestartReasons(next)) > 0}
+	if !r.Sentinel {
+		before, after := f.sentinelLines(), next.sentinelLines()
+		r.Reload, r.Consensus = !slices.Equal(before.Live, after.Live), !slices.Equal(before.Consensus(), after.Consensus())
 	}
+	return r
 }
 
 // HasScripts reports whether the Sentinel must be allowed to run programs.

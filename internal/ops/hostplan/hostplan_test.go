@@ -58,12 +58,19 @@ func TestRestartsAreNeededAndSafe(t *testing.T) {
 	}
 	before := files("a 1 2", "")
 	require.Zero(t, before.Restarts(files("b 1 2\nsentinel known-replica m c 1", "# comment")))
-	require.Equal(t, Restarts{Sentinel: true}, before.Restarts(files("a 1 3", "")))
+	require.Equal(t, Restarts{Reload: true, Consensus: true}, before.Restarts(files("a 1 3", "")))
+	require.Equal(t, Restarts{Reload: true, Consensus: true}, before.Restarts(files("a 1 2", "#gosentinel sync-replicas m 1")))
+	require.Equal(t, Restarts{Reload: true}, before.Restarts(files("a 1 2", "user u on >secret")))
+	require.Equal(t, []string{"+ requirepass ***"}, before.SentinelRestartReasons(files("a 1 2", "user u on\nrequirepass secret")))
+	withUsers := func(users string) Files { return sealed("sentinel.conf", "aclfile /etc/users.acl", "users.acl", users) }
+	require.Equal(t, Restarts{Sentinel: true}, withUsers("user u on").Restarts(withUsers("user u off")))
 	require.Equal(t, Restarts{Sentinel: true}, before.Restarts(files("a 1 2", "#gosentinel http no")))
 
 	ready, broken := State{Host: "a", SentinelRuns: true, ServerReady: true, Ready: true}, State{Host: "b", SentinelRuns: true}
 	group := []State{ready, broken, {Host: "c"}}
 	require.Contains(t, ready.Obstacle(Restarts{Server: true}, group), "b is not ready")
+	require.Contains(t, ready.Obstacle(Restarts{Reload: true, Consensus: true}, group), "b is not ready")
+	require.Empty(t, ready.Obstacle(Restarts{Reload: true}, group))
 	require.Contains(t, broken.Obstacle(Restarts{Sentinel: true}, group), "c is not ready")
 	require.Empty(t, ready.Obstacle(Restarts{}, group))
 	require.Empty(t, broken.Obstacle(Restarts{Server: true}, group))

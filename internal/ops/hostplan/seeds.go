@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"gosentinel/conf"
 )
 
 // monitorSeed matches the name and the address in the line that starts the monitoring of a group or cluster.
@@ -37,7 +39,7 @@ func withoutSeed(line string, changes []string) (text string, isSeed bool) {
 	sign, directive, _ := strings.Cut(strings.TrimSpace(line), " ")
 	own := monitorSeed.FindStringSubmatch(line)
 	if own == nil {
-		return line, seedLine.MatchString(directive)
+		return line, conf.IsSeed(directive) || supervisorSeed.MatchString(directive)
 	}
 	k := slices.IndexFunc(changes, func(other string) bool {
 		match := monitorSeed.FindStringSubmatch(other)

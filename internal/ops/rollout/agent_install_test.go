@@ -191,7 +191,9 @@ func TestProbesUseTheLoginsOfTheFiles(t *testing.T) {
 		"supervisor.conf: masterauth-file admin.pass": "a replica's login",
 		"sentinel.conf: sentinel auth-pass m wrong":   "a Sentinel's login",
 	} {
-		require.True(t, m.fails(installOf(m.with(edit)), reason).Rejected, edit)
+		q := installOf(m.with(edit))
+		q.Restarts.Sentinel = true // no Sentinel runs that could reload
+		require.True(t, m.fails(q, reason).Rejected, edit)
 	}
 	deny := func(user, command string) {
 		_, err := server.Do("ACL", "SETUSER", user, "-"+command)

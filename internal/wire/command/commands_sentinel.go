@@ -129,6 +129,10 @@ func sentinelCommand() *Command {
 				Summary: "Registers a server with its group, and returns what it counts as.", Since: "7.2.4", Complexity: "O(N) where N is the number of instances.",
 				Arguments: append(masterName(), str("ip"), integer("port"), str("runid"), group("condition", str("code"), str("text")).after("CONDITION").may(optional, multiple, multipleToken)),
 			}),
+			sentinelSub("reload", -2, Docs{
+				Summary: "Applies an edit of the configuration file.", Since: "7.2.4", Complexity: "O(N) where N is the size of the file.",
+				Arguments: []Argument{str("check", optional)},
+			}),
 			sentinelSub("remove", 3, Docs{
 				Summary: "Stops monitoring a master.", Since: "2.8.4", Complexity: "O(1)", Arguments: masterName(),
 			}),
@@ -258,6 +262,8 @@ PROXY [<id> [HOLD <ms>|RESUME]]
     Show the supervised proxies, or hold or resume writes on one of them.
 REGISTER <master-name> <ip> <port> <runid> [CONDITION <code> <text> ...]
     Register a server with its group, and show what it counts as.
+RELOAD [CHECK]
+    Apply an edit of the configuration file, or only check it.
 REMOVE <master-name>
     Remove master from Sentinel's monitor list.
 REPLICAS <master-name>

@@ -43,7 +43,7 @@ func TestTableAgainstOriginal(t *testing.T) {
 		"acl|deluser":             "tips new in 7.2.4", "acl|save": "tips new in 7.2.4", "acl|setuser": "tips new in 7.2.4",
 		"client|setname":   "tips new in 7.2.4",
 		"sentinel|explain": "ours", "sentinel|findings": "ours", "sentinel|history": "ours", "sentinel|proxy": "ours", "sentinel|ack": "ours", "sentinel|forget": "ours", "sentinel|maintenance": "ours", "sentinel|lease": "ours",
-		"sentinel|cluster": "ours", "sentinel|clusters": "ours", "sentinel|settings": "ours", "sentinel|sync": "gosentinel only", "sentinel|register": "gosentinel only",
+		"sentinel|cluster": "ours", "sentinel|clusters": "ours", "sentinel|settings": "ours", "sentinel|reload": "gosentinel only", "sentinel|sync": "gosentinel only", "sentinel|register": "gosentinel only",
 		"sentinel|primaries": "alias", "sentinel|primary": "alias",
 		"sentinel|get-primary-addr-by-name": "alias", "sentinel|is-primary-down-by-addr": "alias",
 	}

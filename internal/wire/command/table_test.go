@@ -74,7 +74,7 @@ func TestSubcommands(t *testing.T) {
 		{"sentinel", "clusters flushconfig masters primaries myid pending-scripts", "2" + watch},
 		{"sentinel", "ckquorum get-master-addr-by-name get-primary-addr-by-name master primary remove replicas reset sentinels slaves", "3" + watch},
 		{"sentinel", "is-master-down-by-addr is-primary-down-by-addr monitor", "6" + watch},
-		{"sentinel", "debug findings history proxy settings", "-2" + watch},
+		{"sentinel", "debug findings history proxy reload settings", "-2" + watch},
 		{"sentinel", "config", "-4" + watch},
 		{"sentinel", "lease register", "-6" + watch},
 		{"sentinel", "ack cluster explain failover info-cache maintenance simulate-failure sync", "-3" + watch},
@@ -87,7 +87,7 @@ func TestSubcommands(t *testing.T) {
 			require.Equal(t, full+" "+tc.rest, describe(c))
 		}
 	}
-	counts := map[string]int{"acl": 13, "client": 17, "command": 7, "sentinel": 38}
+	counts := map[string]int{"acl": 13, "client": 17, "command": 7, "sentinel": 39}
 	for _, c := range table.Top() {
 		require.Len(t, c.Subcommands, counts[c.Name], c.Name)
 	}
@@ -308,10 +308,10 @@ func TestHelp(t *testing.T) {
 		lines int
 		usage []string
 	}{
-		{"sentinel", 76, []string{"ACK <master-name>", "CKQUORUM <master-name>", "CLUSTER <name> [MONITOR <ip> <port> <quorum>|FORGET <node-id> [FORCE]]", "CLUSTERS", "CONFIG SET param value [param value ...]", "CONFIG GET <param> [param param param ...]",
+		{"sentinel", 78, []string{"ACK <master-name>", "CKQUORUM <master-name>", "CLUSTER <name> [MONITOR <ip> <port> <quorum>|FORGET <node-id> [FORCE]]", "CLUSTERS", "CONFIG SET param value [param value ...]", "CONFIG GET <param> [param param param ...]",
 			"DEBUG [<param> <value> ...]", "EXPLAIN <master-name> [JSON]", "GET-MASTER-ADDR-BY-NAME <master-name>", "FAILOVER <master-name> [COORDINATED] [TO <ip> <port>] [TIMEOUT <ms>] [DRYRUN] [FORCE]", "FINDINGS [<master-name>]", "FLUSHCONFIG", "FORGET <master-name> (REPLICA <ip> <port>|SENTINEL <runid>) [FORCE]", "HISTORY [<master-name>|ID <id>] [LIMIT <count>] [JSON]", "INFO-CACHE <master-name>",
 			"IS-MASTER-DOWN-BY-ADDR <ip> <port> <current-epoch> <runid>", "MAINTENANCE <master-name> [ON <seconds>|OFF]", "MASTER <master-name>", "MASTERS", "MONITOR <name> <ip> <port> <quorum>",
-			"MYID", "PENDING-SCRIPTS", "PROXY [<id> [HOLD <ms>|RESUME]]", "REGISTER <master-name> <ip> <port> <runid> [CONDITION <code> <text> ...]", "REMOVE <master-name>", "REPLICAS <master-name>", "RESET <pattern>", "SENTINELS <master-name>",
+			"MYID", "PENDING-SCRIPTS", "PROXY [<id> [HOLD <ms>|RESUME]]", "REGISTER <master-name> <ip> <port> <runid> [CONDITION <code> <text> ...]", "RELOAD [CHECK]", "REMOVE <master-name>", "REPLICAS <master-name>", "RESET <pattern>", "SENTINELS <master-name>",
 			"SET <master-name> <option> <value> [<option> <value> ...]", "SETTINGS [<master-name>]", "SIMULATE-FAILURE [CRASH-AFTER-ELECTION] [CRASH-AFTER-PROMOTION] [HELP]", "SYNC <master-name>", "HELP"}},
 		{"acl", 29, []string{"CAT [<category>]", "DELUSER <username> [<username> ...]", "DRYRUN <username> <command> [<arg> ...]", "GETUSER <username>",
 			"GENPASS [<bits>]", "LIST", "LOAD", "LOG [<count> | RESET]", "SAVE", "SETUSER <username> <attribute> [<attribute> ...]", "USERS", "WHOAMI", "HELP"}},
