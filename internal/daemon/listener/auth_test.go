@@ -255,7 +255,7 @@ func TestACLCommands(t *testing.T) {
 	}
 	help := u.reply("ACL HELP")
 	require.Len(t, help.Elems, 29)
-	require.Len(t, u.reply("sentinel help").Elems, 76)
+	require.Len(t, u.reply("sentinel help").Elems, 78)
 	require.Len(t, u.reply("CLIENT HELP").Elems, 54)
 	require.Len(t, u.reply("COMMAND HELP").Elems, 21)
 }
