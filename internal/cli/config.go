@@ -41,7 +41,7 @@ func (w *world) configGet() *cobra.Command {
 		Args: cobra.ArbitraryArgs,
 	}
 	c.Flags().BoolVar(&global, "global", false, "show the settings that belong to no master")
-	w.command(c, func(ctx context.Context, s *session, args []string) error {
+	w.groupCommand(c, func(ctx context.Context, s *session, args []string) error {
 		var names []string
 		if !global && len(args) > 0 {
 			names, args = args[:1], args[1:]
@@ -79,7 +79,7 @@ func (w *world) configDiff() *cobra.Command {
 		},
 	}
 	c.Flags().BoolVar(&global, "global", false, "compare only the settings that belong to no master")
-	return w.command(c, func(ctx context.Context, s *session, names []string) error {
+	return w.groupCommand(c, func(ctx context.Context, s *session, names []string) error {
 		r, err := settings.Read(ctx, s.groupClient(), names, global)
 		if err != nil {
 			return err

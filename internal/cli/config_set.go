@@ -60,16 +60,21 @@ func (w *world) configSet() *cobra.Command {
 	f.BoolVar(&o.DryRun, "dry-run", false, "validate and show the changes without applying them")
 	f.BoolVar(&o.Force, "force", false, "accept a quorum above the number of Sentinels, or a password that is rejected now")
 	f.BoolVarP(&yes, "yes", "y", false, "do not prompt before setting an implausible time")
-	w.command(c, func(ctx context.Context, s *session, _ []string) error {
-		o.Warn = func(text string) { c.PrintErrln("Warning: " + printable(text)) }
-		o.Confirm = func() bool {
-			skipsPrompt := yes || s.form.output == "json" || !isInteractive(c)
-			return skipsPrompt || askYes(c, "Apply this change anyway?")
-		}
+	w.groupCommand(c, func(ctx context.Context, s *session, _ []string) error {
+		s.interact(&o, yes)
 		return s.printReport(settings.Set(ctx, s.groupClient(), o))
 	})
 	completeOptions(c, &o.Global)
 	return c
+}
+
+// interact connects a change's warnings and its prompt to the terminal.
+func (s *session) interact(o *settings.Change, yes bool) {
+	o.Warn = func(text string) { s.cmd.PrintErrln("Warning: " + printable(text)) }
+	o.Confirm = func() bool {
+		skipsPrompt := yes || s.form.output == "json" || !isInteractive(s.cmd)
+		return skipsPrompt || askYes(s.cmd, "Apply this change anyway?")
+	}
 }
 
 // secretValue returns a password, which is read from standard input if typed is "-".

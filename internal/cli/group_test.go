@@ -224,3 +224,21 @@ func TestStatusShowsFindings(t *testing.T) {
 		require.Contains(t, out, tc.shown)
 	}
 }
+
+// Rule: O-115.
+func TestMasterAddValidatesItsArguments(t *testing.T) {
+	g := newScriptedGroup(t, 3)
+	for line, reason := range map[string]string{
+		"n":                            "missing argument HOST:PORT",
+		"a,b 10.2.0.1":                 "invalid name",
+		"n 10.2.0.1:70000":             "invalid address",
+		"n 10.2.0.1 6379 2":            "write the address as HOST:PORT",
+		"n 10.2.0.1 quorum 0":          "invalid value",
+		"n 10.2.0.1 auth-pass hunter2": "give it on standard input",
+		"n auth-pass=hunter2":          "missing argument NAME or HOST:PORT",
+	} {
+		out, _ := g.run(t, statusUsage, "master add "+line)
+		require.Contains(t, out, reason, line)
+		require.NotContains(t, out, "hunter2")
+	}
+}

@@ -66,7 +66,7 @@ func helpTopic(topic *cobra.Command, path []string) (*cobra.Command, error) {
 var helpGroups = []struct{ title, names string }{
 	{"Set up a group", "init apply import"},
 	{"Inspect and diagnose", "status doctor explain history events check-config replay"},
-	{"Operate", "cli failover maintenance ack config forget finish-migration merge-config"},
+	{"Operate", "cli failover maintenance ack config master forget finish-migration merge-config"},
 	{"Back up and undo", "backup restore journal"},
 	{"Services, probes and containers", "proxy server ready wait check-write copy-binary"},
 	{"Other", "help version completion"},

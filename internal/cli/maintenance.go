@@ -43,7 +43,7 @@ func (w *world) maintenanceOn() *cobra.Command {
 		}
 		return nil
 	})
-	return w.command(c, setMaintenance(&o))
+	return w.groupCommand(c, setMaintenance(&o))
 }
 
 func (w *world) maintenanceOff() *cobra.Command {
@@ -54,7 +54,7 @@ func (w *world) maintenanceOff() *cobra.Command {
 		Example: "  gosentinel maintenance off mymaster\n  gosentinel maintenance off --all",
 	}
 	c.Args = nameOrAll(c)
-	return w.command(c, setMaintenance(&maintenance.Change{}))
+	return w.groupCommand(c, setMaintenance(&maintenance.Change{}))
 }
 
 // Rule: O-112.
@@ -84,7 +84,7 @@ func nameOrAll(c *cobra.Command, rest ...string) cobra.PositionalArgs {
 }
 
 func (w *world) maintenanceStatus() *cobra.Command {
-	return w.command(&cobra.Command{
+	return w.groupCommand(&cobra.Command{
 		Use:   "status [MASTER|CLUSTER...]",
 		Short: "Show maintenance mode on each Sentinel",
 		Long: "Shows whether each Sentinel is in maintenance mode, and for how much longer.\n" +
@@ -113,7 +113,7 @@ func showMaintenance(ctx context.Context, s *session, names []string) error {
 			t.add(warning, x.Name, x.Sentinel, "on", left, "no")
 		}
 	}
-	if err := s.print(document, t, nil); err != nil {
+	if err := s.print(document, t, document.Notes); err != nil {
 		return err
 	}
 	return admin.IncompleteRead(document.Unread, document.Total)

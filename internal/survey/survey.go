@@ -23,7 +23,7 @@ type Query struct {
 }
 
 // Survey is what Sentinels say. The first is the one whose address was given; the
-// others are those that it knows, by address.
+// others are those that were discovered from it, by address.
 type Survey struct {
 	At        time.Time
 	Sentinels []Sentinel
@@ -39,6 +39,12 @@ type Sentinel struct {
 	// Clock is how far its clock is ahead of ours, give or take ClockError; 0 and 0 if it
 	// does not tell the time.
 	Clock, ClockError time.Duration
+
+	// The rest is set by Discover.
+	PeersErr  error  // why some of its peers may be missing
+	ListedID  string // the run ID under which a peer lists it
+	peers     []peer
+	listedFor map[string]bool // the masters for which another Sentinel lists it
 }
 
 // Name gives the address of the Sentinel with a run id, else what is told of the id.
@@ -120,27 +126,28 @@ func (m *Master) State() string {
 	return "up"
 }
 
-// Survey asks the Sentinel at first, and the others that it knows at once. The
-// error is why the first could not be asked; what went wrong with another is in
-// its entry.
+// Survey queries the Sentinels that Discover finds. If q names masters, it omits the other Sentinels
+// that have nothing to do with them. The error is why the first could not be queried; the error of
+// another is in its entry.
 //
 // Rule: O-12, O-61.
 func (a *Asker) Survey(ctx context.Context, first string, q Query) (*Survey, error) {
-	s := &Survey{At: time.Now(), Sentinels: []Sentinel{a.Sentinel(ctx, first, q)}}
+	s := &Survey{At: time.Now()}
+	s.Sentinels = a.Discover(ctx, first, nil, q)
 	if err := s.Sentinels[0].Err; err != nil || q.Only {
 		return s, err
 	}
-	if q.Brief {
-		q.Deep, q.Explain = false, false
-	}
-	s.Sentinels = append(s.Sentinels, a.each(ctx, a.others(ctx, &s.Sentinels[0]), q)...)
+	s.Sentinels = slices.DeleteFunc(s.Sentinels, func(x Sentinel) bool {
+		isUnrelated := q.Masters != nil && x.Err == nil && len(x.Masters) == 0 && !slices.ContainsFunc(q.Masters, x.IsListedFor)
+		return isUnrelated && x.Address != first
+	})
 	s.align(a.clusterNames(ctx, s))
 	return s, nil
 }
 
 // each queries several Sentinels concurrently. A panic in a query is raised again
 // on the caller's goroutine, where the daemon can contain it.
-func (a *Asker) each(ctx context.Context, addresses []string, q Query) []Sentinel {
+func each(addresses []string, query func(address string) Sentinel) []Sentinel {
 	all := make([]Sentinel, len(addresses))
 	panics := make(chan string, len(addresses))
 	var wg sync.WaitGroup
@@ -151,7 +158,7 @@ func (a *Asker) each(ctx context.Context, addresses []string, q Query) []Sentine
 					panics <- fmt.Sprintf("%v\n%s", reason, debug.Stack())
 				}
 			}()
-			all[i] = a.Sentinel(ctx, address, q)
+			all[i] = query(address)
 		})
 	}
 	wg.Wait()
@@ -234,26 +241,6 @@ func (a *Asker) deepen(ctx context.Context, s *Sentinel) error {
 	return nil
 }
 
-// others are the addresses of all Sentinels that s knows around any master.
-func (a *Asker) others(ctx context.Context, s *Sentinel) []string {
-	var commands [][]string
-	for i := range s.Masters {
-		commands = append(commands, []string{"SENTINEL", "SENTINELS", s.Masters[i].Name})
-	}
-	seen := map[string]bool{}
-	var addresses []string
-	for _, answer := range a.AskAll(ctx, s.Address, commands) {
-		for _, f := range ListOf(answer.Value) {
-			if at := f.Address(); !seen[at] {
-				seen[at] = true
-				addresses = append(addresses, at)
-			}
-		}
-	}
-	slices.Sort(addresses)
-	return addresses
-}
-
 // Table is who says what of one master.
 type Table struct {
 	Master string
@@ -263,7 +250,8 @@ type Table struct {
 	Epoch   int64
 }
 
-// Row is what one Sentinel says; Master is nil if it does not watch it.
+// Row is what one Sentinel says. Master is nil if it does not monitor the master although a peer
+// lists it for that master, and so counts it toward the majority.
 type Row struct {
 	Sentinel *Sentinel
 	Master   *Master
@@ -302,6 +290,9 @@ func (s *Survey) table(name string) Table {
 			continue
 		}
 		r := Row{Sentinel: &s.Sentinels[i], Master: s.Sentinels[i].Master(name)}
+		if r.Master == nil && !r.Sentinel.listedFor[name] {
+			continue // Sentinels may monitor different sets of masters
+		}
 		t.Rows = append(t.Rows, r)
 		if r.Master != nil {
 			counts[r.claim()]++

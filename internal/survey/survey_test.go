@@ -142,7 +142,7 @@ func TestConnectionsAreBounded(t *testing.T) {
 		nodes[addresses[i]] = node(addresses[i], "redis_version:7.0.15", "10.0.0.1", 5)
 	}
 	a := network(t, nodes)
-	for _, s := range a.each(t.Context(), addresses, Query{}) {
+	for _, s := range each(addresses, func(address string) Sentinel { return a.Sentinel(t.Context(), address, Query{}) }) {
 		require.NoError(t, s.Err)
 		require.Equal(t, s.Address, s.RunID)
 	}
@@ -176,4 +176,31 @@ func TestValkeyFieldsDoNotHideGosentinel(t *testing.T) {
 	s.Info["gosentinel_version"] = "0.3.0"
 	require.False(t, viewOf(s).Valkey)
 	require.Equal(t, "gosentinel 0.3.0", s.Program())
+}
+
+// A query about one master finds the Sentinels through the others too, and through peers of peers.
+//
+// Rule: O-12.
+func TestSurveyLooksThroughAllMasters(t *testing.T) {
+	nodes := map[string]map[string]resp.Value{}
+	for id, peers := range map[string][]string{"one": {"two"}, "two": {"one", "three", "dead"}, "three": {"two", "four"}, "four": {"three"}} {
+		table := node(id, "redis_version:7.0.15", "10.0.0.1", 5, peers...)
+		if id != "two" {
+			second := pairs("name=second ip=10.0.0.7 port=6379 flags=master")
+			table["sentinel master second"], table["sentinel masters"] = second, resp.List(table["sentinel master mm"], second)
+		}
+		nodes[id+":26379"] = table
+	}
+	a := network(t, nodes)
+	addresses := func(q Query) (all []string) {
+		s, err := a.Survey(t.Context(), "one:26379", q)
+		require.NoError(t, err)
+		for _, x := range s.Sentinels {
+			all = append(all, strings.TrimSuffix(x.Address, ":26379"))
+		}
+		require.Len(t, s.table("second").Rows, 3, "a Sentinel with other masters does not disagree")
+		return all
+	}
+	require.Equal(t, []string{"one", "dead", "four", "three"}, addresses(Query{Masters: []string{"second"}}))
+	require.Equal(t, []string{"one", "dead", "four", "three", "two"}, addresses(Query{}))
 }

@@ -49,7 +49,8 @@ type Instance struct {
 // Views asks the Sentinels at these addresses, and no others, for one master.
 func (a *Asker) Views(ctx context.Context, master string, addresses []string) Views {
 	q := Query{Only: true, Masters: []string{master}, Deep: true, Explain: true}
-	return (&Survey{At: time.Now(), Sentinels: a.each(ctx, addresses, q)}).Views(master)
+	query := func(address string) Sentinel { return a.Sentinel(ctx, address, q) }
+	return (&Survey{At: time.Now(), Sentinels: each(addresses, query)}).Views(master)
 }
 
 // Views gives what a Deep query has found out about one master.

@@ -18,6 +18,8 @@ const connectRetry = 500 * time.Millisecond
 type Client struct {
 	*survey.Asker
 	First    string            // the Sentinel from which the others are discovered
+	Seeds    []string          // all addresses that the operator gave
+	Skip     []Endpoint        // Sentinels that, according to the operator, do not monitor the named masters
 	Only     bool              // do not query its peers
 	Program  string            // the installed name, for suggested commands
 	Options  string            // the connection options that a suggested command needs, each after a space

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gosentinel/internal/survey"
+	"gosentinel/internal/wire/syntax"
 )
 
 // ReplyTimeout covers a disk write and the 1.5 s for which a Sentinel waits for its
@@ -19,6 +20,8 @@ const ReplyTimeout = 5 * time.Second
 type Member struct {
 	survey.Sentinel
 	Clusters []string // the Redis Clusters that it monitors
+	// Uncertain means that it could not be queried and that no peer lists it for the named masters.
+	Uncertain bool
 }
 
 // Group is every Sentinel that monitors some masters, or that a peer lists for them.
@@ -26,10 +29,24 @@ type Member struct {
 // Rule: O-110.
 type Group []*Member
 
+// Scope says which Sentinels a command needs beyond those that are known to belong to the named masters.
+type Scope int
+
+// Scopes of a Query.
+const (
+	// Known is for repairs, which an unrelated dead Sentinel must not hold up.
+	Known Scope = iota
+	// Possible adds the Sentinels that could not be queried, because they may monitor the masters.
+	Possible
+	// Everyone is for a master that is being added. It keeps all Sentinels, with all their masters.
+	Everyone
+)
+
 // Query selects the masters of a group and what is read about them.
 type Query struct {
 	Names  []string // masters, shards or clusters; none means all
 	Detail bool     // also read replicas and explanations
+	Scope  Scope
 }
 
 // OpenGroup is FindGroup for a command's first query. It fails if a name is unknown.
@@ -47,65 +64,114 @@ func (c *Client) OpenGroup(ctx context.Context, q Query) (Group, error) {
 	return g, nil
 }
 
-// FindGroup queries the first Sentinel and then peers of peers, because a Sentinel that
-// was added or reset recently may be known to only some of the others.
+// FindGroup discovers the Sentinels through all masters, and returns those that q is about.
+// The first member has responded, unless c.First has failed.
 func (c *Client) FindGroup(ctx context.Context, q Query) Group {
+	seeds := c.Seeds
+	if q.Scope == Known {
+		seeds = nil
+	}
+	found := c.Discover(ctx, c.First, seeds, survey.Query{Only: c.Only})
+	all := Group(Concurrently(found, func(s survey.Sentinel) *Member { return c.member(ctx, s, q) }))
+	if all[0].Err != nil {
+		return all[:1]
+	}
+	haveMet := slices.ContainsFunc(all, (*Member).IsListed)
 	var g Group
-	seen := map[string]bool{c.First: true}
-	for next := []string{c.First}; len(next) > 0; {
-		found := Concurrently(next, func(address string) *Member { return c.QueryMember(ctx, address, q) })
-		next = nil
-		for _, m := range found {
-			if m.RunID != "" && slices.ContainsFunc(g, func(other *Member) bool { return other.RunID == m.RunID }) {
-				continue // the same Sentinel at a second address
-			}
+	for i, m := range all {
+		isDuplicate := slices.ContainsFunc(found[:i], m.IsSameProcess) || m.Err != nil && m.ListedID != "" && m.ListedID == all[0].RunID
+		// Once the Sentinels know each other, a dead address that none of them lists is only an outdated argument.
+		isOutdatedSeed := m.Err != nil && !m.IsListed() && haveMet && q.Scope != Everyone
+		if !isDuplicate && !isOutdatedSeed && c.admit(ctx, m, q) {
 			g = append(g, m)
-			for _, peer := range m.Peers() {
-				// Port 0 marks an entry whose address another Sentinel has taken over.
-				at, isFirst := peer.Address(), peer["runid"] != "" && peer["runid"] == g[0].RunID
-				if !seen[at] && !isFirst && peer["port"] != "0" && !c.Only {
-					seen[at] = true
-					next = append(next, at)
-				}
-			}
 		}
 	}
-	slices.SortFunc(g[1:], func(a, b *Member) int { return strings.Compare(a.Address, b.Address) })
-	return g
+	responding := slices.IndexFunc(g, func(m *Member) bool { return m.Err == nil })
+	if responding < 0 {
+		return append(all[:1], g...)
+	}
+	return slices.Concat(g[responding:responding+1], g[:responding], g[responding+1:])
+}
+
+// admit reports whether q is about m, and sets m.Uncertain.
+func (c *Client) admit(ctx context.Context, m *Member, q Query) bool {
+	if len(q.Names) == 0 || slices.ContainsFunc(q.Names, m.Monitors) || slices.ContainsFunc(q.Names, m.IsListedFor) {
+		return true
+	}
+	for _, skipped := range c.Skip {
+		skipped.Resolve(ctx, []string{m.Address})
+		if skipped.Matches(m.Address) {
+			return false
+		}
+	}
+	m.Uncertain = m.Err != nil
+	return q.Scope == Everyone || q.Scope == Possible && m.Uncertain
+}
+
+// RequirePeers refuses to change the settings of a Sentinel that has met no other although its quorum
+// shows that there are others.
+func (c *Client) RequirePeers(g Group) error {
+	if len(g) > 1 || c.Only || len(c.Seeds) > 1 || g[0].HasPeers() {
+		return nil
+	}
+	return g.EachMaster(func(m *Member, x *survey.Master) error {
+		if x.Fields.Number("quorum") <= 1 {
+			return nil
+		}
+		return Refuse("%s has a quorum of %s, but %s knows no other Sentinel. %s", x.Name, x.Fields["quorum"], m.Address, ListSentinels)
+	})
+}
+
+// ListSentinels is the advice for Sentinels that have not met.
+const ListSentinels = "List all Sentinels with --sentinel HOST:PORT,HOST:PORT,..., or add --only to change only this one"
+
+// UncertainNote says how to proceed without the uncertain members, or returns "".
+func (c *Client) UncertainNote(g Group) string {
+	var notes []string
+	for _, m := range g {
+		if !m.Uncertain {
+			continue
+		}
+		note := "No peer lists " + m.Address + " for this master, but it may monitor it. If it does not and should not, add --skip-sentinel " + syntax.ShellWord(m.Address) + "."
+		if m.IsListed() {
+			note += " If it was removed permanently, run '" + c.Program + " forget sentinel --all " + syntax.ShellWord(m.Address) + c.Options + "'."
+		}
+		notes = append(notes, note)
+	}
+	return strings.Join(notes, " ")
 }
 
 // QueryMember reads one Sentinel. A failure is in the Err of the result.
 func (c *Client) QueryMember(ctx context.Context, address string, q Query) *Member {
-	m := &Member{Sentinel: c.Sentinel(ctx, address, survey.Query{})}
+	s := c.Sentinel(ctx, address, survey.Query{})
+	return c.member(ctx, s, q)
+}
+
+// member completes what a Sentinel has said about all its masters, and keeps those of q.
+func (c *Client) member(ctx context.Context, s survey.Sentinel, q Query) *Member {
+	m := &Member{Sentinel: s}
 	if m.Err != nil {
 		return m
 	}
 	if m.Kind() == survey.Ours {
-		reply, _ := c.Ask(ctx, address, "SENTINEL", "CLUSTERS") // a user without this permission sees only shards
+		reply, _ := c.Ask(ctx, m.Address, "SENTINEL", "CLUSTERS") // a user without this permission sees only shards
 		m.Clusters = survey.TextsOf(reply)
 	}
-	if len(q.Names) > 0 {
+	if len(q.Names) > 0 && q.Scope != Everyone {
 		m.Masters = slices.DeleteFunc(m.Masters, func(x survey.Master) bool {
 			return !slices.Contains(q.Names, x.Name) && !slices.Contains(q.Names, m.Owner(x.Name))
 		})
 	}
-	if len(m.Masters) == 0 {
-		return m
-	}
-	var names []string
-	var commands [][]string
-	for _, x := range m.Masters {
-		names, commands = append(names, x.Name), append(commands, []string{"SENTINEL", "SENTINELS", x.Name})
-	}
-	if q.Detail {
-		m.Sentinel = c.Sentinel(ctx, address, survey.Query{Masters: names, Deep: true, Explain: true})
-		return m
-	}
-	for i, answer := range c.AskAll(ctx, address, commands) {
-		m.Masters[i].Sentinels = survey.ListOf(answer.Value)
-		if answer.Err != nil && !c.Only {
-			m.Err = answer.Err // without its peers, the group would look complete when it is not
+	if q.Detail && len(m.Masters) > 0 {
+		var names []string
+		for _, x := range m.Masters {
+			names = append(names, x.Name)
 		}
+		detailed := c.Sentinel(ctx, m.Address, survey.Query{Masters: names, Deep: true, Explain: true})
+		m.Masters, m.Err = detailed.Masters, detailed.Err
+	}
+	if m.Err == nil && !c.Only {
+		m.Err = m.PeersErr // without its peers, the group would look complete when it is not
 	}
 	return m
 }
@@ -152,6 +218,16 @@ func (m *Member) Unusable(names ...string) string {
 		return "does not monitor " + strings.Join(names, " or ")
 	}
 	return ""
+}
+
+// Excused returns the result for a member to which a change of names is not sent: it has failed,
+// or it does not monitor them, which is no obstacle. Detail is "" for any other member.
+func (m *Member) Excused(names ...string) Result {
+	r := Result{Address: m.Address, Result: NotApplied, Detail: m.Unusable(names...)}
+	if r.Detail != "" && m.Err == nil {
+		r.Result, r.Unrelated = Unchanged, true
+	}
+	return r
 }
 
 // EachMaster calls visit for every master of every Sentinel that responded, until it fails.

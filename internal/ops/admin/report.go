@@ -24,6 +24,8 @@ type Result struct {
 	Result  string `json:"result"`
 	Detail  string `json:"detail,omitempty"`
 	Partly  bool   `json:"-"` // it failed or was skipped, but part of the change was applied
+	// Unrelated means that it does not monitor the master, so its result is neither a success nor a failure.
+	Unrelated bool `json:"-"`
 }
 
 // Report is the outcome of a command that changes the group.
@@ -48,7 +50,7 @@ func NewReport(results []Result, notes ...string) *Report {
 		if isMissed {
 			missed = append(missed, x.Address)
 		}
-		applied = applied || x.Partly || !isMissed
+		applied = applied || x.Partly || !isMissed && !x.Unrelated
 	}
 	switch {
 	case len(missed) > 0 && applied:

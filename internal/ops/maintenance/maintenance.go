@@ -29,23 +29,27 @@ type Status struct {
 	States []State        `json:"maintenance"`
 	Unread []admin.Unread `json:"not_queried,omitempty"`
 	Total  int            `json:"-"` // Sentinels in the group
+	Notes  []string       `json:"notes,omitempty"`
 }
 
 // Read returns the states of the named masters and clusters, or of all, sorted by name.
 func Read(ctx context.Context, client *admin.Client, names []string) (*Status, error) {
-	g, err := client.OpenGroup(ctx, admin.Query{Names: names})
+	g, err := client.OpenGroup(ctx, admin.Query{Names: names, Scope: admin.Possible})
 	if err != nil {
 		return nil, err
 	}
 	status := &Status{States: []State{}, Total: len(g)}
 	for _, m := range g {
-		if why := m.Unusable(names...); why != "" {
+		if why := m.Unusable(); why != "" {
 			status.Unread = append(status.Unread, admin.Unread{Address: m.Address, Error: why})
 		} else if states, err := readStates(ctx, client, m); err != nil {
 			status.Unread = append(status.Unread, admin.Unread{Address: m.Address, Error: survey.Reason(err)})
 		} else {
 			status.States = append(status.States, states...)
 		}
+	}
+	if note := client.UncertainNote(g); note != "" {
+		status.Notes = []string{note}
 	}
 	slices.SortStableFunc(status.States, func(a, b State) int { return strings.Compare(a.Name, b.Name) })
 	return status, nil
@@ -91,7 +95,11 @@ type change struct {
 // Rule: O-112.
 func Set(ctx context.Context, client *admin.Client, c Change) (*admin.Report, error) {
 	o := &change{Client: client, Change: c}
-	g, err := client.OpenGroup(ctx, admin.Query{Names: c.Names})
+	g, err := client.OpenGroup(ctx, admin.Query{Names: c.Names, Scope: admin.Possible})
+	if err != nil {
+		return nil, err
+	}
+	err = client.RequirePeers(g)
 	if err != nil {
 		return nil, err
 	}
@@ -109,12 +117,12 @@ func Set(ctx context.Context, client *admin.Client, c Change) (*admin.Report, er
 			return nil, err
 		}
 	}
-	return admin.NewReport(results, o.effect(ctx, g)), nil
+	return admin.NewReport(results, o.effect(ctx, g), o.UncertainNote(g)), nil
 }
 
 // apply brings one Sentinel to the requested state. An error ends the whole command.
 func (o *change) apply(ctx context.Context, m *admin.Member, wasOn bool) (admin.Result, error) {
-	r := admin.Result{Address: m.Address, Result: admin.NotApplied, Detail: m.Unusable(o.Names...)}
+	r := m.Excused(o.Names...)
 	switch {
 	case r.Detail != "":
 		return r, nil

@@ -136,7 +136,7 @@ type Value struct {
 
 // Read compares the options of the named masters, or the global settings, or everything.
 func Read(ctx context.Context, client *admin.Client, names []string, globalOnly bool) (*Report, error) {
-	g, err := client.OpenGroup(ctx, admin.Query{Names: names})
+	g, err := client.OpenGroup(ctx, admin.Query{Names: names, Scope: admin.Possible})
 	if err != nil {
 		return nil, err
 	}
@@ -160,6 +160,9 @@ func Read(ctx context.Context, client *admin.Client, names []string, globalOnly 
 	}
 	for _, why := range slices.Sorted(maps.Keys(limited)) {
 		r.Notes = append(r.Notes, "Only some options, and no sources, are known for "+strings.Join(limited[why], ", ")+" ("+why+").")
+	}
+	if note := client.UncertainNote(g); note != "" {
+		r.Notes = append(r.Notes, note)
 	}
 	r.compare(read)
 	return r, nil
@@ -187,15 +190,15 @@ func (r *Report) compare(read []*memberSettings) {
 	}
 }
 
-// compareMonitoring reports a master that only some Sentinels monitor as one difference.
+// compareMonitoring reports it as one difference if peers list a Sentinel for a master that it does not monitor.
 func compareMonitoring(master string, read []*memberSettings) Setting {
 	x := Setting{Master: master, Option: "monitor"}
 	for _, m := range read {
-		value := "no"
 		if m.Monitors(master) {
-			value = "yes"
+			x.add("yes", sourceUnknown, m.Address)
+		} else if m.IsListedFor(master) {
+			x.add("no", sourceUnknown, m.Address)
 		}
-		x.add(value, sourceUnknown, m.Address)
 	}
 	x.Differs = len(x.Values) > 1
 	return x

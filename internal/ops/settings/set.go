@@ -48,14 +48,18 @@ func (o *change) key(option string) settingKey {
 }
 
 func (o *change) run(ctx context.Context) (*admin.Report, error) {
-	g, err := o.OpenGroup(ctx, admin.Query{Names: o.Names})
+	g, err := o.OpenGroup(ctx, admin.Query{Names: o.Names, Scope: admin.Possible})
+	if err != nil {
+		return nil, err
+	}
+	err = o.RequirePeers(g)
 	if err != nil {
 		return nil, err
 	}
 	results := make([]admin.Result, len(g))
 	before := make([]*memberSettings, len(g))
 	for i, m := range g {
-		results[i] = admin.Result{Address: m.Address, Result: admin.NotApplied, Detail: m.Unusable(o.Names...)}
+		results[i] = m.Excused(o.Names...)
 		if results[i].Detail != "" {
 			continue
 		}
@@ -88,12 +92,12 @@ func (o *change) run(ctx context.Context) (*admin.Report, error) {
 		accepted = accepted || results[i].Result == admin.Changed || results[i].Result == admin.Unchanged
 	}
 	if o.DryRun {
-		return admin.NewReport(results, note, "Dry run: nothing was changed."), nil
+		return admin.NewReport(results, note, o.UncertainNote(g), dryRunNote), nil
 	}
 	if k, ok := o.syncReplicas(); ok && accepted {
-		return admin.NewReport(results, note, o.AwaitSync(ctx, g, o.Names[0], func(s *sentinel.SyncStatus) bool { return s.Replicas == k && s.State != sentinel.SyncActivating })), nil
+		return admin.NewReport(results, note, o.UncertainNote(g), o.AwaitSync(ctx, g, o.Names[0], func(s *sentinel.SyncStatus) bool { return s.Replicas == k && s.State != sentinel.SyncActivating })), nil
 	}
-	return admin.NewReport(results, note), nil
+	return admin.NewReport(results, note, o.UncertainNote(g)), nil
 }
 
 // syncReplicas returns the new value of sync-replicas, if the command sets it.
@@ -137,8 +141,7 @@ func (o *change) validate(m *memberSettings) error {
 	return nil
 }
 
-// warnIfManaged warns if a Sentinel belongs to a group from init or the chart, which it shows by where it
-// keeps its state. That works from any machine and with any profile.
+// warnIfManaged warns if a Sentinel belongs to a group from init or the chart.
 //
 // Rule: O-111.
 func (o *change) warnIfManaged(before []*memberSettings) {
@@ -146,19 +149,32 @@ func (o *change) warnIfManaged(before []*memberSettings) {
 		if m == nil {
 			continue
 		}
-		name := path.Base(path.Dir(m.stateFile))
-		if m.stateFile == path.Join(bootstrap.StateRoot, name, "state.conf") && m.Monitors(name) {
+		if name := m.appliedGroup(); name != "" {
 			o.Warn(fmt.Sprintf("'%[1]s apply' manages the group %[2]s. A value from 'config set' overrides sentinel.conf on the current hosts, "+
 				"even after 'apply', until that setting's line changes, and a new or rebuilt host does not get it. "+
 				"Instead, edit sentinel.conf in the group's directory and run '%[1]s apply DIRECTORY'.", o.Program, name))
 			return
 		}
-		if m.stateFile == podStateFile && slices.ContainsFunc(m.Masters, runsInPod) {
+		if m.runsOnKubernetes() {
 			o.Warn("This group runs on Kubernetes. A value from 'config set' overrides the configuration in the current pods, " +
 				"and a pod with a new volume does not get it. Instead, change the Helm chart's values, or the manifest.")
 			return
 		}
 	}
+}
+
+// appliedGroup returns the name of the group from init that m belongs to, or "". A Sentinel shows that
+// by where it keeps its state, which works from any machine and with any profile.
+func (m *memberSettings) appliedGroup() string {
+	name := path.Base(path.Dir(m.stateFile))
+	if m.stateFile == path.Join(bootstrap.StateRoot, name, "state.conf") && m.Monitors(name) {
+		return name
+	}
+	return ""
+}
+
+func (m *memberSettings) runsOnKubernetes() bool {
+	return m.stateFile == podStateFile && slices.ContainsFunc(m.Masters, runsInPod)
 }
 
 // podStateFile is where the chart and the plain manifest keep a Sentinel's state.
