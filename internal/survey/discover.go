@@ -31,12 +31,14 @@ func (a *Asker) Discover(ctx context.Context, first string, seeds []string, q Qu
 		next = nil
 		for i := range found {
 			s := &found[i]
-			// Two entries of the first Sentinel for one process are a fault that doctor reports.
-			if !slices.Contains(direct, s.Address) && slices.ContainsFunc(all, s.IsSameProcess) {
-				continue
+			isDuplicate := slices.ContainsFunc(all, s.IsSameProcess)
+			if !isDuplicate {
+				next = append(next, d.follow(s, &all[0])...)
 			}
-			all = append(all, *s)
-			next = append(next, d.follow(s, &all[0])...)
+			// Two entries of the first Sentinel for one process are a fault that the caller may report.
+			if !isDuplicate || slices.Contains(direct, s.Address) {
+				all = append(all, *s)
+			}
 		}
 	}
 	responded := map[string]bool{}
