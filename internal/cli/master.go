@@ -41,7 +41,7 @@ func (w *world) masterAdd() *cobra.Command {
   gosentinel master add orders 10.0.0.1:6379 auth-pass - down-after 5s
 
   # Add the first master
-  gosentinel master add orders 10.0.0.1 --sentinel 10.0.0.1,10.0.0.2,10.0.0.3
+  gosentinel master add orders 10.0.0.1:6379 --sentinel host1,host2,host3
 
   # Only check
   gosentinel master add orders 10.0.0.1:6379 quorum 2 --dry-run`,

@@ -81,7 +81,7 @@ func (c *Client) FindGroup(ctx context.Context, q Query) Group {
 	for i, m := range all {
 		isDuplicate := slices.ContainsFunc(found[:i], m.IsSameProcess) || m.Err != nil && m.ListedID != "" && m.ListedID == all[0].RunID
 		// Once the Sentinels know each other, a dead address that none of them lists is only an outdated argument.
-		isOutdatedSeed := m.Err != nil && !m.IsListed() && haveMet && q.Scope != Everyone
+		isOutdatedSeed := m.Err != nil && survey.Code(m.Err) == "" && !m.IsListed() && haveMet && q.Scope != Everyone
 		if !isDuplicate && !isOutdatedSeed && c.admit(ctx, m, q) {
 			g = append(g, m)
 		}
