@@ -28,7 +28,7 @@ func (c *Core) downTime(i *instance) time.Duration {
 	if m.isUnreachable() {
 		at = min(at, m.link.reach.Since+m.unreachableAfter)
 	}
-	return min(at, m.refusedEnd(), m.syncDownTime(), m.unfitTime(), m.shutdownDownTime())
+	return min(at, m.refusedEnd(), m.syncDownTime(), m.unfitTime(), m.replacedSeedTime(), m.shutdownDownTime())
 }
 
 // downDue is when judgeDown may find i down at the earliest. A PING touches nobody,

@@ -140,7 +140,7 @@ func (e explainer) ping() []Reason {
 	if c.lateTick > l.lastOK {
 		r.Sub = append(r.Sub, Reason{Code: "own_stall", OK: Neutral, Text: "this Sentinel stalled " + e.ago(c.lateTick) + " and restarted its PING timers", Rule: "R-18"})
 	}
-	if m.role == replication.Replica && m.syncDownTime() == farAway && !m.copies.unfit {
+	if m.role == replication.Replica && m.syncDownTime() == farAway && !m.copies.unfit && !m.seed.isReplaced {
 		r.Sub = append(r.Sub, Reason{Code: "reports_slave", OK: Bad, Rule: "B-311", Text: fmt.Sprintf("it has reported role:slave for %s; after %s that counts as down",
 			Lasting(c.now.Mono-m.roleSince), Lasting(m.downAfter+2*c.params.infoPeriod))})
 	}

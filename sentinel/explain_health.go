@@ -42,6 +42,8 @@ func (m *master) impairment() string {
 		return "the master is loading its data set and rejects commands (LOADING)"
 	case m.rejectsWrites():
 		return "the master rejects writes (NOREPLICAS): it has no good replica for min-replicas-to-write"
+	case m.isSeed() && m.role == replication.Replica && m.info.LinkUp:
+		return "the configured master is a replica of " + replication.Join(m.info.MasterHost, m.info.MasterPort)
 	}
 	return ""
 }

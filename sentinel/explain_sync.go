@@ -72,6 +72,8 @@ func (c *Core) downCause(m *master) string {
 	switch silence := m.link.silence(c); {
 	case m.copies.unfit && silence <= m.downAfter:
 		return m.unfitCause()
+	case m.seed.isReplaced && silence <= m.downAfter:
+		return "the configured master is a replica of a server that has replaced it"
 	case m.shard != nil && m.hasOtherNode():
 		return "another node has the master's address"
 	case evidence != "":

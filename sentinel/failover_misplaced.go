@@ -25,6 +25,8 @@ type guide struct {
 	round int  // how many other IPs of the same name this attempt has tried before
 	over  bool // nothing more is heard
 	info  replication.Info
+
+	listsMaster bool // its INFO lists the configured master as an online replica
 }
 
 func (g *guide) act(c *Core) {
@@ -150,6 +152,7 @@ func (c *Core) guideAnswer(in *Answer) {
 	if v := in.Value; v.Kind == resp.Bulk || v.Kind == resp.Verbatim {
 		var all replication.Info
 		all.Read(v.Str)
+		g.listsMaster = listsOnline(&all, g.of.addr)
 		// The text can have any size, so only copies of the fields in use are kept.
 		g.info = replication.Info{
 			Role: all.Role, RunID: strings.Clone(all.RunID), ReplID: strings.Clone(all.ReplID), ReplID2: strings.Clone(all.ReplID2),

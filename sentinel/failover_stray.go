@@ -174,11 +174,15 @@ func (m *master) serves(r *replica) bool {
 func (m *master) listed(r *replica) *replication.Reported {
 	for k := range m.info.Replicas {
 		rep := &m.info.Replicas[k]
-		if rep.Port == r.addr.Port && (r.addr.HasIP(rep.Host) || equalFold(rep.Host, r.addr.Host)) {
+		if isReportedAs(r.addr, rep) {
 			return rep
 		}
 	}
 	return nil
+}
+
+func isReportedAs(addr replication.Addr, rep *replication.Reported) bool {
+	return rep.Port == addr.Port && (addr.HasIP(rep.Host) || equalFold(rep.Host, addr.Host))
 }
 
 // streamsTo reports whether m lists r as online.

@@ -122,6 +122,7 @@ func (c *Core) becomeMaster(m *master, taken *link, promoted *replication.Info) 
 	// second vote in it.
 	m.ballot.Forget(true)
 	m.election.reset()
+	m.seed = seedEvidence{}
 	c.clearAttempt(m)
 	m.disputed, m.restUntil, m.abortedAt = never, never, never
 	i.runID, i.infoText = "", ""

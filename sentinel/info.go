@@ -190,6 +190,7 @@ func (c *Core) infoReply(i *instance, v resp.Value, sentAt time.Duration) {
 		c.considerStrandedWriters(i.of, r)
 	} else {
 		c.considerHandover(i.of, sentAt)
+		c.considerSeed(i.of)
 		// Else they would be looked at with their own next INFO only (B-524).
 		for _, r := range i.of.replicas { // the master may have become sane
 			if r.stray() {

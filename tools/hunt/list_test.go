@@ -248,6 +248,12 @@ var defects = []defect{
 	{name: "whoever the master follows takes its place", transcript: "master-is-replica.txt", shows: `s\d \+1[45]\S+ \+elected-leader.*\ns\d \S+ \+switch-master`, edits: []edit{
 		{"internal/rules/bestcopy/adopt.go", "case in.Role != replication.Master, in.RunID == master.Info.RunID:", "case false:"},
 	}},
+	{name: "a restored file names a replica until down-after", transcript: "restored-file.txt", shows: `> \[10\.0\.0\.1 6379\]`, edits: []edit{
+		{"sentinel/failover_seed.go", "m.seed.isReplaced = true", "m.seed.isReplaced = false"},
+	}},
+	{name: "the source of a migration is adopted", transcript: "seed-migration.txt", shows: `\+switch-master m1 \S+ 6379 10\.0\.7\.7`, edits: []edit{
+		{"internal/rules/bestcopy/seed.go", "return len(s.Info.Replicas) > 0 && !sharesPast", "return false && sharesPast"},
+	}},
 	{name: "time asleep is not counted", rule: "I-16", first: 801045, edits: []edit{
 		{"sentinel/core.go", "\t\tc.slept(in.For)\n", ""},
 		{"sentinel/core.go", "case Slept:", "case Slept: _ = in"},

@@ -145,6 +145,8 @@ type Group struct {
 	// Upstream is the INFO of the Outside server that the master follows: nil until it has been
 	// queried, and zero if it did not reply.
 	Upstream *replication.Info
+	// Seed is nil unless only the configuration file vouches for the master.
+	Seed *Seed
 	Policy
 	Memory
 }

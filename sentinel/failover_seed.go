@@ -1,0 +1,106 @@
+package sentinel
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"gosentinel/internal/rules/bestcopy"
+	"gosentinel/replication"
+)
+
+// This file collects the facts of a bestcopy.Seed. They show whether a configuration file from before
+// a failover has been restored, in which case the election of E-81 need not wait.
+//
+// Rule: D-12, E-81.
+
+// seedEvidence is what is known about a master that only the configuration file vouches for.
+type seedEvidence struct {
+	claims     [bestcopy.ForeignClaimants]strangerClaim // of different Sentinels, the newest first
+	isReplaced bool
+}
+
+// isSeed reports whether no Sentinel is known to have seen or elected m as a master.
+func (m *master) isSeed() bool {
+	return m.configEpoch == 0 && !m.copies.history.Known() && !m.ofCluster()
+}
+
+// seedFacts returns nil unless m is a seed.
+func (c *Core) seedFacts(m *master) *bestcopy.Seed {
+	if !m.isSeed() {
+		return nil
+	}
+	seed := &bestcopy.Seed{Info: &m.info, HelloPeriod: c.params.publishPeriod}
+	if !m.disconnected() {
+		seed.Listened = c.now.Mono - max(m.confSince, m.link.cmd.triedAt)
+	}
+	for _, claim := range m.seed.claims {
+		if claim.by != "" && c.now.Mono < claim.at+discoveryPeriods*c.params.publishPeriod {
+			seed.Claimants++
+		}
+	}
+	return seed
+}
+
+// hearSeedClaim notes a hello on a seed's channel that announces the master of another group: one with
+// another name, or one that has never failed over and so cannot have replaced the seed.
+func (c *Core) hearSeedClaim(h *helloMessage, from *instance) {
+	if from == nil || from.kind != kindMaster || !from.of.isSeed() {
+		return
+	}
+	m := from.of
+	if h.master == m.name && h.masterConfig > 0 {
+		return // a newer configuration of this group
+	}
+	if announced, known := c.addressAsKnown(h.masterIP, h.masterPort); known && announced.Same(m.addr) {
+		return
+	}
+	claims := &m.seed.claims
+	if claims[0].by != h.runID {
+		claims[1] = claims[0]
+	}
+	claims[0] = strangerClaim{h.runID, c.now.Mono}
+}
+
+// considerSeed runs after each INFO of m, which is every second while m is a replica.
+func (c *Core) considerSeed(m *master) {
+	seed := c.seedFacts(m)
+	mayFollow := seed != nil && m.options.AdoptHandover && !c.inMaintenance(m)
+	if !mayFollow || !seed.MayBeFormerMaster() || c.sourceOf(&m.instance) != bestcopy.Outside {
+		m.seed.isReplaced = false
+		return
+	}
+	if m.sdown || m.failover.state != stateNone {
+		return // the leader queries the source again
+	}
+	round := 0
+	if g := m.guide; g != nil && m.reportsToFollow(g.addr) {
+		if !g.over {
+			return
+		}
+		if g.asked >= m.confSince && seed.IsReplacedBy(&g.info, g.listsMaster) {
+			m.seed.isReplaced = true
+			c.logLine(LevelWarning, fmt.Sprintf("%s is a replica of %s, which has replaced it: the configuration file is outdated. "+
+				"If a tool manages that file, set `sentinel state-config-file`", m.describe(c), c.replicaName(g.addr)))
+			return
+		}
+		round = g.round + 1
+	}
+	source, valid := c.address(m.info.MasterHost, m.info.MasterPort)
+	if valid && source.IP != "" && !c.mayBeUnresolvedService(m, source) {
+		c.callGuide(m, c.names.rotate(source, round), round)
+	}
+}
+
+// replacedSeedTime is when m counts as down because a failover has replaced it, or farAway.
+func (m *master) replacedSeedTime() time.Duration {
+	if m.seed.isReplaced {
+		return never
+	}
+	return farAway
+}
+
+// listsOnline reports whether a master's INFO lists the server at addr as an online replica.
+func listsOnline(in *replication.Info, addr replication.Addr) bool {
+	return slices.ContainsFunc(in.Replicas, func(r replication.Reported) bool { return r.Online && isReportedAs(addr, &r) })
+}
