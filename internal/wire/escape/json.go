@@ -12,8 +12,8 @@ const jsonPrefix = `\\x`
 // Marshal is json.Marshal with Encode applied to every string in v.
 func Marshal(v any) ([]byte, error) {
 	data, err := json.Marshal(v)
-	// Few documents need the copy: encoding/json writes \ufffd for each invalid byte.
-	if err != nil || !bytes.Contains(data, []byte(`\ufffd`)) && !bytes.Contains(data, []byte(jsonPrefix)) {
+	// Few documents need the copy: encoding/json writes U+FFFD for each invalid byte.
+	if err != nil || !bytes.Contains(data, []byte("\ufffd")) && !bytes.Contains(data, []byte(jsonPrefix)) {
 		return data, err
 	}
 	return json.Marshal(EncodeAll(v))
