@@ -14,9 +14,10 @@ import (
 // HELP, and three others. Aliases are their originals by then.
 func TestHandlersAreThoseOfTheTable(t *testing.T) {
 	others := []string{"info", "publish", "role"}
+	ofDaemon := []string{"help", "history", "proxy", "reload", "settings"}
 	var want []string
 	for _, cmd := range commands.All() {
-		ours := cmd.Parent == commands.Must("sentinel") && cmd.Name != "help" && cmd.Name != "history" && cmd.Name != "proxy" && cmd.Name != "settings" || slices.Contains(others, cmd.FullName)
+		ours := cmd.Parent == commands.Must("sentinel") && !slices.Contains(ofDaemon, cmd.Name) || slices.Contains(others, cmd.FullName)
 		if ours && cmd.AliasOf == nil {
 			want = append(want, cmd.FullName)
 		}
