@@ -126,6 +126,9 @@ func requireFreshDefaults(t *testing.T, root, fixture string) {
 		if strings.Contains(fixture, "f2ff3428") { // an upgrade neither opens a port nor starts to fill a disk
 			want = strings.NewReplacer("http *:16381", "http 127.0.0.1:16381\n#gosentinel http-tls no", "KEEP=7", "").Replace(want)
 		}
+		if !strings.Contains(before[name], "unreachable-after") { // no upgrade turns on the fast failover
+			want = strings.Replace(want, "#gosentinel unreachable-after ", "# ", 1)
+		}
 		require.Equal(t, meaning(want), meaning(string(d.Files[host][name])), missingRule, fixture+" "+name)
 		if before[name] != "" {
 			require.Equal(t, before[name], readTree(t, root)[name], "the operator's file stays")

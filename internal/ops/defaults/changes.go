@@ -41,12 +41,8 @@ var changes = []Change{
 
 	{Edition: 7, File: "server.conf", Key: "user sentinel", Grant: "+client|list"},
 	{Edition: 7, File: "sentinel.conf", Key: "client-query-buffer-limit"},
-	{
-		// A fast failover loses writes without synchronous mode, and would override a timeout that the operator has chosen.
-		Edition: 7, File: "sentinel.conf", Key: "#gosentinel unreachable-after NAME",
-		Requires:   []string{"#gosentinel sync-replicas NAME 1", "sentinel down-after-milliseconds NAME 5000"},
-		DeclinedBy: []string{`(?m)^client-query-buffer-limit `, `(?m)^user sentinel .*\+client\|list`},
-	},
+	// Edition 7 also added unreachable-after, which is never supplied. It loses writes without synchronous mode and
+	// overrides a longer timeout, and the files show neither if the operator has used config set.
 
 	{
 		Edition: 8, File: "server.conf", Key: "tcp-keepalive",

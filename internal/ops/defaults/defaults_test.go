@@ -81,24 +81,36 @@ func TestUsers(t *testing.T) {
 	require.Len(t, result.Withheld, 2, "the group needs replica and default")
 }
 
+// The files do not show whether config set has turned synchronous mode off or raised the timeout,
+// or whether the operator has added this line and deleted it again.
+//
 // Rule: M-51.
-func TestFastFailoverNeedsUnchangedSynchronousGroup(t *testing.T) {
+func TestFastFailoverIsNeverSupplied(t *testing.T) {
+	const old = "sentinel monitor m a 1 2\nsentinel down-after-milliseconds m 5000\n#gosentinel sync-replicas m 1\n"
+	require.Equal(t, old, directory("sentinel.conf", old, old+"#gosentinel unreachable-after m 1s\n").Supply().Files["sentinel.conf"])
+}
+
+// Rule: M-51.
+func TestConditionsOfASuppliedLine(t *testing.T) {
 	const (
-		fast = "#gosentinel unreachable-after m 1s\n"
-		old  = "sentinel monitor m a 1 2\nsentinel down-after-milliseconds m 5000\n#gosentinel sync-replicas m 1\n"
+		added = "#gosentinel refuse-when-isolated app yes\n"
+		old   = "#gosentinel proxy app master m\n"
 	)
 	for text, isAdded := range map[string]bool{
-		old:                                     true,
-		"include /opt/x\n" + old:                true,
-		strings.Replace(old, "#", "# #", 1):     false,
-		old + "#gosentinel sync-replicas m 0\n": false,
-		old + "sentinel down-after-milliseconds m 30000\n": false,
-		old + "client-query-buffer-limit 1mb\n":            false,
-		old + "# " + fast:                                  false,
-		old + "# No Sentinel command is large.\n":          false,
+		old:                                 true,
+		strings.Replace(old, "#", "# #", 1): false,
+		old + "#gosentinel proxy app master other\n": false,
+		old + "# " + added:                           false,
+		old + "# No Sentinel command is large.\n":    false,
 	} {
-		got := directory("sentinel.conf", text, old+fast).Supply().Files["sentinel.conf"]
-		require.Equal(t, isAdded, strings.Contains(got, "\n"+fast), text)
+		got := directory("sentinel.conf", text, old+added).Supply().Files["sentinel.conf"]
+		require.Equal(t, isAdded, strings.Contains(got, "\n"+added), text)
 		require.Equal(t, isAdded, got != text, text)
 	}
+}
+
+// Rule: M-51.
+func TestLineThatNamesTheGroupFollowsItsDeclaration(t *testing.T) {
+	const old, added = "include /opt/x\nsentinel monitor m a 1 2\n", "#gosentinel wait-for-master m yes\n"
+	require.Equal(t, old+added, directory("sentinel.conf", old, old+added).Supply().Files["sentinel.conf"])
 }
