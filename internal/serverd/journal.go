@@ -144,6 +144,8 @@ type journalSampler struct {
 	*supervisor
 	recorder  *journal.Recorder
 	sentinels *survey.Asker // or nil
+	// mustReconnect says that the credentials of sentinels may have changed.
+	mustReconnect atomic.Bool
 }
 
 func (j *journalSampler) sample(ctx context.Context) error {
@@ -197,6 +199,10 @@ func (j *journalSampler) stampedInfo(ctx context.Context) (reply.Fields, error) 
 
 // isNamedMaster returns as soon as a majority of the Sentinels has named the process as their live master.
 func (j *journalSampler) isNamedMaster(ctx context.Context, runID string) bool {
+	if j.mustReconnect.Swap(false) && j.sentinels != nil {
+		j.sentinels.Close()
+		j.sentinels = nil
+	}
 	if j.sentinels == nil {
 		login, err := j.Login()
 		if err != nil {
@@ -211,6 +217,9 @@ func (j *journalSampler) isNamedMaster(ctx context.Context, runID string) bool {
 			ctx, cancel := context.WithTimeout(ctx, serverReplyTimeout)
 			defer cancel()
 			value, err := client.Ask(ctx, address, "SENTINEL", "MASTER", j.Master)
+			if survey.Code(err) == "WRONGPASS" {
+				j.mustReconnect.Store(true) // the majority may reply earlier, on connections that predate a rotation
+			}
 			replies <- survey.Answer{Value: value, Err: err}
 		}()
 	}
@@ -227,8 +236,7 @@ func (j *journalSampler) isNamedMaster(ctx context.Context, runID string) bool {
 		hasFailed = hasFailed || answer.Err != nil
 	}
 	if hasFailed {
-		client.Close()
-		j.sentinels = nil // the credentials may have changed
+		j.mustReconnect.Store(true)
 	}
 	return false
 }

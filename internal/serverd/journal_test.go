@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/rules/timeline"
+	"gosentinel/internal/survey"
 	"gosentinel/internal/wire/resp"
 )
 
@@ -67,6 +68,27 @@ func TestJournalIsExactOnlyIfAMajorityNamesThisMaster(t *testing.T) {
 		require.NoError(t, sampler.sample(t.Context()))
 		require.Equal(t, tc.isExact, h.summary().IsExactAt(firstSecond), tc.name)
 	}
+}
+
+// The majority's open connections outlast a rotation, and must not hide that a restarted Sentinel rejects the old password.
+//
+// Rule: M-82.
+func TestJournalReadsThePasswordAgainAfterARejection(t *testing.T) {
+	const this = "runid this flags master"
+	h, sampler := journalHost(t, this, this)
+	login, logins := h.supervisor.Login, 0
+	h.supervisor.Login = func() (survey.Options, error) {
+		logins++
+		return login()
+	}
+	h.sentinels[2].set("SENTINEL MASTER", resp.Err("ERR No such master with that name"))
+	for range 20 {
+		require.True(t, sampler.isNamedMaster(t.Context(), "this"))
+	}
+	require.Equal(t, 1, logins, "another error keeps the connections")
+
+	h.sentinels[2].set("SENTINEL MASTER", resp.Err("WRONGPASS invalid username-password pair or user is disabled."))
+	require.Eventually(t, func() bool { return sampler.isNamedMaster(t.Context(), "this") && logins > 1 }, patience, time.Millisecond)
 }
 
 // Rule: M-81.
