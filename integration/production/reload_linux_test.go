@@ -1,11 +1,7 @@
 package production
 
 import (
-	"bufio"
-	"fmt"
-	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -13,37 +9,11 @@ import (
 	"gosentinel/internal/testkit/tier"
 )
 
-// holdConnections opens a connection to each proxy, and returns a check that all of them still work.
-func (s *site) holdConnections(group string, hosts []*host) (check func()) {
-	password := strings.TrimSpace(s.run("cat " + group + "/private/app.pass"))
-	var requests []func(command string)
-	for _, h := range hosts {
-		conn, err := s.dialerOf(group)(h.IP + ":6380")
-		require.NoError(s.t, err)
-		s.t.Cleanup(func() { conn.Close() })
-		in := bufio.NewReader(conn)
-		request := func(command string) {
-			require.NoError(s.t, conn.SetDeadline(time.Now().Add(patience)))
-			fmt.Fprint(conn, command, "\r\n")
-			reply, err := in.ReadString('\n')
-			require.NoError(s.t, err, h.IP)
-			require.Equal(s.t, "+OK\r\n", reply, h.IP)
-		}
-		request("AUTH app " + password)
-		requests = append(requests, request)
-	}
-	return func() {
-		for _, request := range requests {
-			request("SET held 1")
-		}
-	}
-}
-
 // Rule: M-52, K-2.30.
 func TestApplyReloadsTheSentinels(t *testing.T) {
 	tier.Gate(t)
 	s := newGroup(t)
-	processes, checkConnections := s.onAll(showProcesses), s.holdConnections("mymaster", s.hosts[:3])
+	processes, checkConnections := s.onAll(showProcesses), s.holdConnections("mymaster")
 	edit := func(script string) string { return "sed -i '" + script + "' mymaster/sentinel.conf" }
 	s.hosts[0].run("gosentinel config set mymaster down-after-milliseconds 6000 --yes")
 	out := s.run(edit(`/^sentinel down-after/s/5000/7000/; /^sentinel failover-timeout/d; $a user audit on >secret +ping`), apply)
@@ -78,7 +48,7 @@ func TestApplyReloadsTheSentinelsOfACluster(t *testing.T) {
 	t.Parallel()
 	fixture.NeedsRedis(t)
 	s := newShop(t, fixture.Programs)
-	checkConnections := s.holdConnections("shop", s.members)
+	checkConnections := s.holdConnections("shop")
 	s.run("sed -i '/down-after-milliseconds/s/5000/7000/; /cluster-set shop failover-timeout/d' shop/sentinel.conf", applyShop)
 	for _, h := range s.members {
 		require.Regexp(t, `(?s)down-after-milliseconds\n7000\n.*failover-timeout\n180000\n`, s.cli(h, 26379, "SENTINEL MASTER shop/s1"))
