@@ -11,6 +11,7 @@ import (
 
 	"gosentinel/internal/ops/bootstrap"
 	"gosentinel/internal/ops/hostplan"
+	"gosentinel/internal/ops/progress"
 )
 
 // allInternal stands for hostplan.InternalPasswords in Options.Rotate.
@@ -200,6 +201,7 @@ func (r *run) deliverStep(ctx context.Context, step hostplan.Step, names []strin
 	// Only these files differ from the hosts', so nothing can conflict. Without git, the revision is made anyway.
 	_, _ = r.dir.Revise(r.names(), r.sources, time.Now())
 	for _, m := range r.members {
+		r.show(m.name, progress.Step{Action: "checking the files"})
 		m.before = m.state
 		m.plan, err = m.Check(r.update(m))
 		if err != nil {
@@ -209,6 +211,7 @@ func (r *run) deliverStep(ctx context.Context, step hostplan.Step, names []strin
 			return errors.New(m.name + " needs a restart, which a rotation does not perform")
 		}
 		m.isDue = true
+		r.showIdle(m)
 	}
 	err = r.dir.Record(r.names())
 	if err != nil {
@@ -248,15 +251,22 @@ func (r *run) beginDelivery() error {
 // awaitPasswords waits until every host is ready, and its running programs use their password files.
 func (r *run) awaitPasswords(ctx context.Context) error {
 	const patience = 30 * time.Second // a ready program reloads a file within three seconds
+	const action = "testing the passwords"
 	err := r.await(ctx, hostplan.FirstProblem)
 	if err != nil {
 		return err
 	}
 	for _, m := range r.members {
-		err = poll(ctx, min(r.Timeout, patience), func() (string, error) { return m.CheckPasswords(r.rotation.files()) })
+		r.show(m.name, progress.Step{Action: action})
+		err = poll(ctx, min(r.Timeout, patience), func() (string, error) {
+			reason, err := m.CheckPasswords(r.rotation.files())
+			r.show(m.name, progress.Step{Action: action, Wait: reason})
+			return reason, err
+		})
 		if err != nil {
 			return fmt.Errorf("%s: %w", m.name, err)
 		}
+		r.showIdle(m)
 	}
 	return context.Cause(ctx)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/ops/hostplan"
+	"gosentinel/internal/ops/progress"
 	"gosentinel/internal/testkit/tier"
 )
 
@@ -62,6 +63,22 @@ func TestRotateInternalPasswords(t *testing.T) {
 	}
 	s.applies("own")
 	s.did("")
+}
+
+// Rule: M-121.
+func TestRotationShowsItsChecks(t *testing.T) {
+	s := runningSite(t)
+	current, shown := map[string]string{}, map[string]bool{}
+	s.fault = func(request string) error {
+		if strings.HasPrefix(request, "check") {
+			shown[current[request[len(request)-1:]]] = true
+		}
+		return nil
+	}
+	report := func(subject string, step progress.Step) { current[subject] = step.Action }
+	require.NoError(t, s.apply("own", Options{Rotate: []string{"peer"}, Report: report}))
+	delete(shown, "") // before the delivery
+	require.Equal(t, map[string]bool{"checking the files": true, "testing the passwords": true}, shown)
 }
 
 // Rule: M-130, M-131.
