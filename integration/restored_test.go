@@ -91,7 +91,7 @@ func TestRestoredFileLeadsToThePromotedMaster(t *testing.T) {
 }
 
 // The Sentinels start for the first time while their master replicates from a foreign server that was once
-// promoted. Like Redis Sentinel, they promote the master's own replica if it has one, and never name that server.
+// promoted. They never name that server. Only Redis Sentinel promotes the master's own replica, which ends a migration.
 //
 // Rule: E-81, D-12.
 func TestForeignSourceIsNotFollowed(t *testing.T) {
@@ -115,7 +115,10 @@ func foreignSource(t *testing.T, kinds []testbed.Kind, isMigration bool) {
 	seed := linkedReplica(t, bed, "seed", testbed.RedisOptions{Master: foreign})
 	want, event := seed, "-failover-abort-no-good-slave"
 	if isMigration {
-		want, event = linkedReplica(t, bed, "own", testbed.RedisOptions{Master: seed}), "+switch-master"
+		own := linkedReplica(t, bed, "own", testbed.RedisOptions{Master: seed})
+		if kinds[0] == testbed.Original {
+			want, event = own, "+switch-master"
+		}
 	} else {
 		startUnaware(t, bed, "other", foreign, kinds)
 	}
@@ -139,7 +142,10 @@ func foreignSource(t *testing.T, kinds []testbed.Kind, isMigration bool) {
 	})
 	awaitAllName(t, c, want)
 	require.NoError(t, foreign.IsMaster())
-	if !isMigration {
+	if isMigration && want == seed {
+		require.Contains(t, typeCommand(t, 1, "", "status --sentinel %s", c.Sentinels[0].Addr()), "If this is a migration")
+	}
+	if want == seed {
 		require.NoError(t, seed.Follows(foreign.Addr()))
 	}
 }

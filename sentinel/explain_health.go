@@ -42,7 +42,7 @@ func (m *master) impairment() string {
 		return "the master is loading its data set and rejects commands (LOADING)"
 	case m.rejectsWrites():
 		return "the master rejects writes (NOREPLICAS): it has no good replica for min-replicas-to-write"
-	case m.isSeed() && m.role == replication.Replica && m.info.LinkUp:
+	case m.isLinkedSeed():
 		return "the configured master is a replica of " + replication.Join(m.info.MasterHost, m.info.MasterPort)
 	}
 	return ""

@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/base/plural"
 	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/rules/syncrep"
+	"gosentinel/replication"
 )
 
 // How verdicts, explanations, findings and dry runs present synchronous mode.
@@ -80,6 +81,8 @@ func (c *Core) downCause(m *master) string {
 		return evidence
 	case m.shutdownDownTime() <= c.now.Mono && silence <= m.downAfter:
 		return fmt.Sprintf("the master began to shut down %s ago, down-after is %s", Lasting(c.now.Mono-m.link.shutdown.seenAt), Lasting(m.downAfter))
+	case m.isLinkedSeed() && silence <= m.downAfter:
+		return "the configured master is a replica of " + replication.Join(m.info.MasterHost, m.info.MasterPort)
 	case m.link.neverReplied():
 		return "no valid PING reply since monitoring began, down-after is " + Lasting(m.downAfter)
 	case m.syncDownTime() == farAway || silence > m.downAfter:

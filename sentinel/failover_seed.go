@@ -25,6 +25,19 @@ func (m *master) isSeed() bool {
 	return m.configEpoch == 0 && !m.copies.history.Known() && !m.ofCluster()
 }
 
+// isLinkedSeed reports whether m is a seed and a working replica.
+func (m *master) isLinkedSeed() bool {
+	return m.isSeed() && m.role == replication.Replica && m.info.LinkUp
+}
+
+// seedStep returns the operator's next step for a seed that may be migrating, or "".
+func (c *Core) seedStep(m *master) string {
+	if !m.isLinkedSeed() || len(m.info.Replicas) == 0 || c.sourceOf(&m.instance) != bestcopy.Outside {
+		return ""
+	}
+	return bestcopy.StepForMigration
+}
+
 // seedFacts returns nil unless m is a seed.
 func (c *Core) seedFacts(m *master) *bestcopy.Seed {
 	if !m.isSeed() {

@@ -252,7 +252,7 @@ var defects = []defect{
 		{"sentinel/failover_seed.go", "m.seed.isReplaced = true", "m.seed.isReplaced = false"},
 	}},
 	{name: "the source of a migration is adopted", transcript: "seed-migration.txt", shows: `\+switch-master m1 \S+ 6379 10\.0\.7\.7`, edits: []edit{
-		{"internal/rules/bestcopy/seed.go", "return len(s.Info.Replicas) > 0 && !sharesPast", "return false && sharesPast"},
+		{"internal/rules/bestcopy/seed.go", "case t.Seed == nil, source == nil:", "case true:"},
 	}},
 	{name: "time asleep is not counted", rule: "I-16", first: 801045, edits: []edit{
 		{"sentinel/core.go", "\t\tc.slept(in.For)\n", ""},

@@ -119,7 +119,7 @@ func (t *table) upstream() (int, string) {
 
 func (t *table) isMember(k int, in *replication.Info) bool {
 	switch {
-	case k == Outside && t.Seed != nil && t.Seed.isForeign(in):
+	case k == Outside && t.Seed != nil && t.Seed.isForeign():
 		return false
 	case !t.History.Known():
 		return true // this Sentinel has never seen a master, so its file may simply name a replica

@@ -42,6 +42,9 @@ func (t *table) adopt(successor int, basis Basis) Decision {
 // replace decides for a master that is down or unfit, or that an operator wants replaced.
 func (t *table) replace(unfit bool) Decision {
 	upstream, refusal := t.upstream()
+	if upstream == Outside && t.mayBeMigrating() {
+		return Decision{Action: Wait, Server: None, NotAdopted: textMayBeMigrating}
+	}
 	if upstream != None {
 		return Decision{Action: Adopt, Server: upstream, Basis: Upstream}
 	}

@@ -32,11 +32,7 @@ func TestSeed(t *testing.T) {
 		{"the source reports no second ID", func(s *story) { s.source.ReplID2 = "" }, false, false},
 		{"one Sentinel disagrees", func(s *story) { s.Claimants = 1 }, false, false},
 		{"another group has the address", func(s *story) { s.Claimants = 2 }, false, true},
-		{"a migration", func(s *story) { s.Info.Replicas = ownReplicas }, false, true},
-		{"a migration from a source that was never promoted", func(s *story) {
-			s.Info.Replicas, s.source.ReplID2 = ownReplicas, replication.NoReplID
-		}, false, true},
-		{"a failover that left a replica behind", func(s *story) { s.Info.Replicas, s.Info.ReplID2 = ownReplicas, "old" }, false, false},
+		{"it has replicas of its own", func(s *story) { s.Info.Replicas = ownReplicas }, false, false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			in := &replication.Info{Role: replication.Replica, LinkUp: true, ReplID: "new", ReplID2: replication.NoReplID}
@@ -46,7 +42,7 @@ func TestSeed(t *testing.T) {
 			}
 			tc.change(&s)
 			assert.Equal(t, tc.replaced, s.IsReplacedBy(&s.source, s.isListed), "replaced")
-			assert.Equal(t, tc.foreign, s.isForeign(&s.source), "foreign")
+			assert.Equal(t, tc.foreign, s.isForeign(), "foreign")
 		})
 	}
 }
