@@ -68,6 +68,10 @@ func TestGroupCommandsLookThroughAllMasters(t *testing.T) {
 	typeCommand(t, 0, "hunter2", "config set second down-after 4s auth-pass - --sentinel %s", unrelated)
 	require.Equal(t, "4000 4000 -", fieldOnEach(c.Sentinels, "second", "down-after-milliseconds"))
 	typeCommand(t, 0, "", "config diff second --sentinel %s", first)
+	for _, line := range []string{"explain second", "failover second --dry-run"} {
+		out = typeCommand(t, 1, "", "%s --sentinel %s", line, unrelated) // it has no replica
+		require.NotContains(t, out, "does not monitor", line)
+	}
 
 	c.Sentinels[2].Kill()
 	require.Contains(t, typeCommand(t, 5, "", "config set second down-after 5s --sentinel %s", first), "--skip-sentinel "+unrelated)
@@ -172,4 +176,20 @@ func TestAddAndRemoveSynchronousMaster(t *testing.T) {
 	require.NoError(t, err)
 	out := typeCommand(t, 5, "secret", "master add mm %s auth-user mute auth-pass - --timeout %s --sentinel %s", c.Redis[0].Addr(), 100*time.Millisecond, all)
 	require.Contains(t, out, "incomplete on 3 of 3")
+}
+
+// Rule: M-120.
+func TestShellUsesTheServerLoginOfTheConfiguration(t *testing.T) {
+	t.Parallel()
+	fixture.NeedsRedis(t)
+	_, err := exec.LookPath("redis-cli")
+	fixture.Needs(t, err == nil, "redis-cli")
+	bed := fixture.Bed(t)
+	master := must(bed.Redis("master", testbed.RedisOptions{Pass: "hunter2"}))
+	lines := []string{fmt.Sprintf("sentinel monitor mm %s %d 1", master.Host, master.Port), "sentinel auth-pass mm hunter2"}
+	s := must(bed.Sentinel("sentinel", testbed.SentinelOptions{Kind: testbed.Ours, Lines: lines}))
+	config := filepath.Join(bed.Dir, "copy.conf")
+	require.NoError(t, os.WriteFile(config, []byte(strings.Join(lines, "\n")), 0o600))
+
+	require.Equal(t, "PONG\n", typeCommand(t, 0, "", "cli --config %s --sentinel %s PING", config, s.Addr()))
 }

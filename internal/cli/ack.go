@@ -21,6 +21,7 @@ func (w *world) ack() *cobra.Command {
 		Args:    arguments(0, "MASTER"),
 	}
 	return w.command(c, func(ctx context.Context, s *session, args []string) error {
+		s.useSentinelOf(ctx, args[0])
 		_, err := s.Ask(ctx, s.first, "SENTINEL", "ACK", args[0])
 		if err != nil && survey.Code(err) == "" {
 			return noSentinelError(err)

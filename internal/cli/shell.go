@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"gosentinel/internal/daemon"
+	"gosentinel/internal/ops/examine"
 	"gosentinel/internal/ops/shell"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/wire/syntax"
@@ -64,6 +66,14 @@ type shellLine struct {
 	first  string   // the first word that is no option: a master's name, or the client's command
 	isName bool     // our options or -- follow first, so it is no command
 	rest   []string // for the client
+}
+
+// name returns the master that the line names, or "".
+func (l *shellLine) name() string {
+	if !l.isName {
+		return ""
+	}
+	return l.first
 }
 
 // splitShellLine ends our part of the line at --, at an unknown option or at the second word.
@@ -134,8 +144,18 @@ func (o *shellOptions) run(c *cobra.Command, args []string) error {
 	if line.first != "" && !line.isName {
 		line.rest = slices.Insert(line.rest, 0, line.first)
 	}
-	connection.Options = append(connection.Options, o.reach.tlsArguments()...)
+	connection.Options = append(connection.Options, o.tlsArguments()...)
 	return shell.Exec(program, connection, line.rest)
+}
+
+// tlsArguments follows tls-replication for a server, because the Sentinel's own port may differ in TLS.
+func (o *shellOptions) tlsArguments() []string {
+	r := o.reach
+	if r.config != "" && o.toSentinel == "" && !o.cmd.Flags().Changed("tls") {
+		settings := &daemon.CheckConfig(r.config, nil).Config.Settings.TLS
+		r.tls, r.configTLS = settings.Replication, daemon.TLSSettings(settings)
+	}
+	return r.tlsArguments()
 }
 
 // connect returns the client's connection. It sets line.isName if the first word is a master's name.
@@ -158,7 +178,7 @@ func (o *shellOptions) connect(ctx context.Context, line *shellLine) (shell.Conn
 		return shell.Connection{}, err
 	}
 	if o.toSentinel == "" {
-		return o.serverConnection(target.String())
+		return o.serverConnection(line.name(), target.String())
 	}
 	if target.Port == noPort {
 		target.Port = o.sentinelPort(target.Host)
@@ -210,10 +230,14 @@ func (o *shellOptions) sentinelPort(host string) int {
 	return port
 }
 
-func (o *shellOptions) serverConnection(address string) (shell.Connection, error) {
+// serverConnection returns the connection to a server of master, which is "" if the line names none.
+func (o *shellOptions) serverConnection(master, address string) (shell.Connection, error) {
 	login, err := o.login(&o.session)
 	if err != nil {
 		return shell.Connection{}, &failure{statusUsage, err}
+	}
+	if login == nil && o.reach.config != "" && !o.cmd.Flags().Changed("user") {
+		login = examine.ConfiguredLogin(daemon.CheckConfig(o.reach.config, nil).Config, master)
 	}
 	if login == nil {
 		return shell.Connection{Address: address, User: o.connection.User, Password: o.connection.Password}, nil
@@ -232,10 +256,10 @@ func (o *shellOptions) discover(ctx context.Context, line *shellLine, host strin
 		if err != nil {
 			return shell.Connection{}, &failure{statusNotSo, fmt.Errorf("%s: %w", name, err)}
 		}
-		return o.serverConnection(address)
+		return o.serverConnection(name, address)
 	}
 	master := shell.Reachable(masters)
-	connection, err := o.serverConnection(master.Address)
+	connection, err := o.serverConnection(name, master.Address)
 	if master.Master != name {
 		o.cmd.PrintErrln(printable("Commands with a key go to its shard. All others, such as SCAN and FLUSHALL, go only to " + master.Master + "."))
 		connection.Options = []string{"-c"}

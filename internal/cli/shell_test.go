@@ -1,10 +1,14 @@
 package cli
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // Rule: M-120.
@@ -29,4 +33,15 @@ func TestSplitShellLine(t *testing.T) {
 		assert.Equal(t, []string{tc.own, tc.first, tc.rest}, []string{strings.Join(line.own, " "), line.first, strings.Join(line.rest, " ")}, tc.args)
 		assert.Equal(t, tc.isName, line.isName, tc.args)
 	}
+}
+
+// Rule: M-120.
+func TestShellFollowsTLSReplication(t *testing.T) {
+	o := &shellOptions{}
+	o.cmd, o.reach.config = &cobra.Command{}, filepath.Join(t.TempDir(), "sentinel.conf")
+	require.NoError(t, os.WriteFile(o.reach.config, []byte("port 26379\ntls-replication yes\ntls-ca-cert-file /ca.crt\n"), 0o600))
+	require.Equal(t, []string{"--tls", "--cacert", "/ca.crt"}, o.tlsArguments())
+
+	o.toSentinel = "localhost"
+	require.Empty(t, o.tlsArguments())
 }

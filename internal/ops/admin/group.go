@@ -93,6 +93,22 @@ func (c *Client) FindGroup(ctx context.Context, q Query) Group {
 	return slices.Concat(g[responding:responding+1], g[:responding], g[responding+1:])
 }
 
+// SentinelOf returns a Sentinel that monitors a master or cluster. That is First if it does, or if no other does.
+//
+// Rule: O-12.
+func (c *Client) SentinelOf(ctx context.Context, name string) string {
+	answers := c.AskAll(ctx, c.First, [][]string{{"SENTINEL", "MASTER", name}, {"SENTINEL", "CLUSTERS"}})
+	if survey.Code(answers[0].Err) != "ERR" || slices.Contains(survey.TextsOf(answers[1].Value), name) {
+		return c.First
+	}
+	for _, m := range c.FindGroup(ctx, Query{Names: []string{name}}) {
+		if m.Err == nil && m.Monitors(name) {
+			return m.Address
+		}
+	}
+	return c.First
+}
+
 // admit reports whether q is about m, and sets m.Uncertain.
 func (c *Client) admit(ctx context.Context, m *Member, q Query) bool {
 	if len(q.Names) == 0 || slices.ContainsFunc(q.Names, m.Monitors) || slices.ContainsFunc(q.Names, m.IsListedFor) {
