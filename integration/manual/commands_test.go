@@ -41,6 +41,7 @@ var testedElsewhere = regexp.MustCompile(strings.Join([]string{
 	`SENTINEL MONITOR`,                             // sentinel.TestMonitor
 	`^gosentinel (backup|restore|import|journal) `, // integration/transfer
 	`^gosentinel apply shop$`,                      // sizing.md: integration/production
+	`^gosentinel master (add|remove) `,             // integration.TestAddAndRemoveMaster
 }, "|"))
 
 // The single commands of all other pages succeed against a healthy deployment that has
