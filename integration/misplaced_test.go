@@ -13,8 +13,8 @@ import (
 	"gosentinel/internal/wire/reply"
 )
 
-// What the Sentinels watch as a master is a healthy replica: an operator has
-// switched the roles before they started. They settle
+// What the Sentinels watch as a master is a healthy replica: they were given the
+// wrong address, or somebody has switched by hand. After B-311's wait they settle
 // on the master that it follows, by an election and without promoting anybody,
 // with an original among them too. Originals alone send clients to the replica
 // for as long as anybody watches.
@@ -34,7 +34,9 @@ func TestAMasterThatIsAReplicaLeadsToItsMaster(t *testing.T) {
 
 func misplaced(t *testing.T, kinds []testbed.Kind) {
 	bed := fixture.Bed(t)
-	master, seed := failedOver(t, bed, testbed.RedisOptions{})
+	master := must(bed.Redis("master", testbed.RedisOptions{}))
+	seed := must(bed.Redis("seed", testbed.RedisOptions{Master: master}))
+	fixture.Until(t, 20*time.Second, func() error { return seed.Follows(master.Addr()) })
 	runID := redisID(t, master)
 	lines := []string{
 		fmt.Sprintf("sentinel monitor mm %s %d 2", seed.Host, seed.Port),

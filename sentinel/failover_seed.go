@@ -32,7 +32,7 @@ func (m *master) isLinkedSeed() bool {
 
 // seedStep returns the operator's next step for a seed that may be migrating, or "".
 func (c *Core) seedStep(m *master) string {
-	if !m.isLinkedSeed() || c.sourceOf(&m.instance) != bestcopy.Outside {
+	if !m.isLinkedSeed() || len(m.info.Replicas) == 0 || c.sourceOf(&m.instance) != bestcopy.Outside {
 		return ""
 	}
 	return bestcopy.StepForMigration

@@ -418,7 +418,26 @@ func TestAdoptionAfterAnOutage(t *testing.T) {
 		g.promoted(k)
 		g.Servers[k].Promoted, g.Servers[k].Followed = true, true
 	}
+	leaveGroup := func(g *testGroup) {
+		g.joinsOtherGroup(Master)
+		g.Upstream = otherMaster()
+		g.markDown()
+	}
+	seedLeavesGroup := func(g *testGroup) {
+		leaveGroup(g)
+		g.History, g.Seed = &History{}, &Seed{Info: g.info(Master)}
+	}
 	runDecisions(t, []decisionCase{
+		{"a seed with replicas may be migrating", "wait", seedLeavesGroup},
+		{"a seed that shares the source's past", "adopt upstream outside", func(g *testGroup) {
+			seedLeavesGroup(g)
+			g.info(Master).ReplID2, g.Upstream.ReplID2 = "a", "a"
+		}},
+		{"a seed without replicas", "adopt upstream outside", func(g *testGroup) {
+			seedLeavesGroup(g)
+			g.only(Master)
+			g.info(Master).Replicas = nil
+		}},
 		{"promoted by another leader, although it was behind", "adopt resumed r2", func(g *testGroup) {
 			g.holds(900, 90, r2)
 			g.masterFails()
@@ -560,10 +579,4 @@ func TestWaitForMaster(t *testing.T) {
 			g.masterFails()
 		}},
 	})
-}
-
-func leaveGroup(g *testGroup) {
-	g.joinsOtherGroup(Master)
-	g.Upstream = otherMaster()
-	g.markDown()
 }

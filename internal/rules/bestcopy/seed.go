@@ -55,8 +55,7 @@ func (s *Seed) isForeign() bool { return s.Claimants >= ForeignClaimants }
 
 // mayBeMigrating reports whether the seed may be the target of a migration from Group.Upstream. A former
 // master looks the same after a full sync if one of its replicas has missed the failover. Adopting the
-// source is wrong in the first case, and promoting a replica splits the data in both. A file that names a
-// replica by mistake also looks the same, and is left to the operator.
+// source is wrong in the first case, and promoting a replica splits the data in both.
 func (t *table) mayBeMigrating() bool {
 	source := t.Group.Upstream
 	switch {
@@ -67,19 +66,12 @@ func (t *table) mayBeMigrating() bool {
 	}
 	// A replica that is restarting or reconnecting is not listed.
 	followsSeed := func(s Server) bool { return s.Follows == Master }
-	replicas := t.Servers[Master+1:]
-	if len(t.Seed.Info.Replicas) > 0 || slices.ContainsFunc(replicas, followsSeed) {
-		return true
-	}
-	// A failover leaves a second ID on the source, and moves the group's other servers to it.
-	followsSource := func(s Server) bool { return s.Follows == Outside && s.Info.ReplID == source.ReplID }
-	return !hasSecondID(source) && !slices.ContainsFunc(replicas, followsSource)
+	return len(t.Seed.Info.Replicas) > 0 || slices.ContainsFunc(t.Servers[Master+1:], followsSeed)
 }
 
 // StepForMigration ends the wait of mayBeMigrating, in either case without a loss.
 const StepForMigration = "If this is a migration, end it with REPLICAOF NO ONE on the configured master when the data has arrived. " +
-	"If the source is this group's master, point the configured master's replicas to it with REPLICAOF. " +
-	"If there are none, monitor the source instead with SENTINEL REMOVE and SENTINEL MONITOR"
+	"If the source is this group's master, point the configured master's replicas to it with REPLICAOF"
 
 const textMayBeMigrating = "may be the source of a migration, so it is not adopted and no replica is promoted. " + StepForMigration
 

@@ -46,35 +46,3 @@ func TestSeed(t *testing.T) {
 		})
 	}
 }
-
-// Rule: D-12.
-func TestAdoptionOfASeedsSource(t *testing.T) {
-	seedLeavesGroup := func(g *testGroup) {
-		leaveGroup(g)
-		g.History, g.Seed = &History{}, &Seed{Info: g.info(Master)}
-	}
-	singleSeed := func(g *testGroup) {
-		seedLeavesGroup(g)
-		g.only(Master)
-		g.info(Master).Replicas = nil
-	}
-	runDecisions(t, []decisionCase{
-		{"a seed with replicas may be migrating", "wait", seedLeavesGroup},
-		{"a seed that shares the source's past", "adopt upstream outside", func(g *testGroup) {
-			seedLeavesGroup(g)
-			g.info(Master).ReplID2, g.Upstream.ReplID2 = "a", "a"
-		}},
-		{"a single seed follows a promoted server", "adopt upstream outside", func(g *testGroup) {
-			singleSeed(g)
-			g.Upstream.ReplID2 = "a"
-		}},
-		{"a single seed follows a server that was never promoted", "wait", singleSeed},
-		{"a seed and the known replicas follow a server that was never promoted", "adopt upstream outside", func(g *testGroup) {
-			seedLeavesGroup(g)
-			g.info(Master).Replicas = nil
-			for k := r1; k <= r3; k++ {
-				g.joinsOtherGroup(k)
-			}
-		}},
-	})
-}
