@@ -64,6 +64,7 @@ type Options struct {
 	FailbackAfter     time.Duration // 0 = off (G-99)
 	FailbackHold      string        // the planned switchover to this master, which the Sentinel maintains; "" = none
 	LostWrites        string        // the latest possible loss of writes, which the Sentinel maintains; "" = none
+	AdoptedFrom       string        // the configured server whose source has been adopted, likewise
 	FormerMasters     string        // the addresses at which a former master or an unrelated server runs, likewise
 
 	UnreachableAfter time.Duration // a master whose host answers nothing for so long is down (G-54); 0 = off
@@ -200,6 +201,8 @@ var options = []Option{
 		field: learnedWord{oneWord[string]{func(o *Options) *string { return &o.LostWrites }, same, same}}},
 	{Name: "gosentinel-former-masters", Values: 1, Of: OfMasters, form: setLine,
 		field: learnedWord{oneWord[string]{func(o *Options) *string { return &o.FormerMasters }, same, same}}},
+	{Name: "gosentinel-adopted-from", Values: 1, Of: OfMasters, form: setLine,
+		field: learnedWord{oneWord[string]{func(o *Options) *string { return &o.AdoptedFrom }, same, same}}},
 	{Name: "gosentinel-cluster-failover", Values: 1, Of: OfClusters,
 		field: choice{func(o *Options) *string { return &o.ClusterFailover }, []string{"watch", "rescue", "crash", "fast"}}},
 	{Name: "gosentinel-cluster-takeover", Values: 1, Of: OfClusters,

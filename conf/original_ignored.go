@@ -9,7 +9,7 @@ import (
 const codeIgnored = "ignored-by-original"
 
 // learnedLines hold what a Sentinel has learned. An operator loses no setting with them.
-var learnedLines = []string{"data-history", "failback-hold", "former-masters", "lost-writes", "sync-record", "shard", "cluster-seed"}
+var learnedLines = []string{"adopted-from", "data-history", "failback-hold", "former-masters", "lost-writes", "sync-record", "shard", "cluster-seed"}
 
 // IgnoredBy adds the settings that another Sentinel reads as comments. Those whose loss locks
 // clients out or ends a guarantee are errors. Unlike those of For, they do not prevent its start.

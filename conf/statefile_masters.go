@@ -123,6 +123,7 @@ func (l *loader) mergeMaster(s *savedState, saved *Master) {
 	}
 	m.Addr, m.ConfigEpoch, m.Replicas = saved.Addr, saved.ConfigEpoch, saved.Replicas
 	m.DataHistory, m.FailbackHold, m.LostWrites, m.FormerMasters = saved.DataHistory, saved.FailbackHold, saved.LostWrites, saved.FormerMasters
+	m.AdoptedFrom = saved.AdoptedFrom
 }
 
 // movesMaster decides whether the configured address replaces the learned one. It does so

@@ -149,3 +149,41 @@ func foreignSource(t *testing.T, kinds []testbed.Kind, isMigration bool) {
 		require.NoError(t, seed.Follows(foreign.Addr()))
 	}
 }
+
+// The Sentinels start during a migration into a single server. After the cut-over they name that server, as
+// Redis Sentinel does. It keeps its writes, and the source and the source's replica keep their roles.
+//
+// Rule: D-18.
+func TestCutOverOfASingleServerIsFollowed(t *testing.T) {
+	tier.Gate(t)
+	t.Parallel()
+	const o, x = testbed.Ours, testbed.Original
+	for _, kinds := range [][]testbed.Kind{{o, o, o}, {x, x, x}} {
+		t.Run(fmt.Sprint(kinds), func(t *testing.T) {
+			t.Parallel()
+			fixture.NeedsOriginal(t)
+			bed := fixture.Bed(t)
+			source, sourceReplica := failedOver(t, bed, testbed.RedisOptions{})
+			target := linkedReplica(t, bed, "target", testbed.RedisOptions{Master: source})
+			c := startUnaware(t, bed, "mm", target, kinds, "sentinel down-after-milliseconds mm 3000")
+			if kinds[0] == o {
+				awaitAllName(t, c, source)
+				for _, s := range c.Sentinels {
+					fixture.Until(t, 30*time.Second, func() error { return s.Sees("mm", 2, 2) })
+				}
+			}
+			must(target.Do("REPLICAOF", "NO", "ONE"))
+			must(target.Do("SET", "after", "cut-over"))
+			began := time.Now()
+			awaitAllName(t, c, target)
+			fixture.Measured(t, "following the cut-over", time.Since(began), 0, 5*time.Second)
+			for _, s := range c.Sentinels {
+				fixture.Until(t, 30*time.Second, func() error { return s.Sees("mm", 0, 2) })
+			}
+			require.NoError(t, target.IsMaster())
+			require.Equal(t, "cut-over", must(target.Do("GET", "after")).Str)
+			require.NoError(t, source.IsMaster())
+			require.NoError(t, sourceReplica.Follows(source.Addr()))
+		})
+	}
+}

@@ -67,7 +67,7 @@ func (c *Core) record(m *master) *conf.Master {
 		f.Nodes = slices.Clone(m.shard.known)
 	} else {
 		f.DataHistory = m.copies.history.Format(c.replicaName(m.current()))
-		f.LostWrites, f.FormerMasters = c.savedLostWrites(m), m.savedFormerMasters()
+		f.LostWrites, f.FormerMasters, f.AdoptedFrom = c.savedLostWrites(m), m.savedFormerMasters(), c.savedAdoptedFrom(m)
 	}
 	for _, addr := range m.addresses() {
 		if addr.Same(m.current()) {

@@ -72,7 +72,7 @@ func (c *Core) stepElection(m *master) {
 		switch {
 		// In ODOWN an ordinary failover ends a dispute too: its epoch is above the disputed one.
 		case m.odown:
-		case c.followSince(m) != never, c.stuckSince(m) != never:
+		case c.followSince(m) != never, c.stuckSince(m) != never, m.cutOverSince() != never:
 			if !m.ofCluster() {
 				kind = ofHandover
 			}

@@ -76,7 +76,7 @@ func (c *Core) electionNeed(m *master) electionNeed {
 	if m.odown && !c.onlyFollows(m) {
 		need.since, need.policyUntil = m.odownSince, c.heldUntil(m)
 	} else {
-		need.since = max(m.disputed, c.followSince(m), c.stuckSince(m))
+		need.since = max(m.disputed, c.followSince(m), c.stuckSince(m), m.cutOverSince())
 	}
 	if m.disputed != never {
 		need.policyUntil = max(need.policyUntil, m.maintained)
@@ -98,7 +98,7 @@ func (c *Core) electionNeed(m *master) electionNeed {
 func (c *Core) prospect(m *master, purpose quorum.Purpose) (quorum.Prospect, time.Duration) {
 	needsNoReplica := purpose == quorum.KeepMaster && !m.synchronous()
 	switch {
-	case needsNoReplica || c.anyEligible(m):
+	case needsNoReplica || m.cutOverTarget() != nil || c.anyEligible(m):
 		return quorum.CanSucceed, never
 	case m.synchronous():
 		return quorum.AwaitsMembers, never

@@ -115,6 +115,8 @@ func (c *Core) stepFailover(m *master) {
 			}
 		case !f.kind.promotes():
 			c.resolveDispute(m)
+		case m.cutOverTarget() != nil && !f.sentOne && !f.kind.isManual():
+			c.followCutOver(m, m.cutOverTarget())
 		case c.onlyFollows(m) || f.kind.adopts():
 			c.selectSuccessor(m)
 		case c.awaitCatchUp(m):

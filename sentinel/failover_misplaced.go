@@ -79,12 +79,17 @@ func (c *Core) adoptUpstream(m *master, d *decision) bool {
 	c.logLine(LevelWarning, fmt.Sprintf("%s has been a replica of the master %s for %d s: adopting that master without promoting a replica",
 		m.describe(c), c.replicaName(to), (c.now.Mono-m.roleSince)/time.Second))
 	c.holdIfPlanned(m, member, true) // no Sentinel has chosen this master
-	c.newConfiguration(m, f.epoch)
+	c.adoptMaster(m, to)
+	return true
+}
+
+// adoptMaster ends the leader's attempt with a switch to a server that is a master already.
+func (c *Core) adoptMaster(m *master, to replication.Addr) {
+	c.newConfiguration(m, m.failover.epoch)
 	c.runReconfigScript(m, "leader", c.text(m.addr), c.text(to))
 	c.event(eventFailoverEnd, &m.instance, "")
 	c.saySwitch(m, c.text(m.addr), c.text(to))
 	c.switchMaster(m, to, "")
-	return true
 }
 
 // hasGuide reports whether this attempt has queried the server that m replicates from.

@@ -37,6 +37,8 @@ func (c *Core) saySwitchHeard(m *master, to endpointText) {
 func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 	invariant.That(c.byName[m.name] == m, "K-2.9", "switching %s, which is no longer monitored", m.name)
 	c.changeMaster(m)
+	endsMigration := m.endsMigration(addr, by == "")
+	m.left = c.seedLeftFor(m, addr)
 	c.noteReplacement(m, addr)
 	old, oldLink, oldID := m.addr, m.link, m.runID
 	m.noteFormer(old)
@@ -89,7 +91,15 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 		// this one.
 		c.discard(oldLink)
 	}
+	if endsMigration {
+		c.forgetSource(m)
+	}
 	invariant.That(m.findReplica(addr) == nil, "B-731", "%s is its own replica", m.name)
+	c.publishSwitch(m, by)
+}
+
+// publishSwitch shows the new master and its replicas to clients and peers.
+func (c *Core) publishSwitch(m *master, by string) {
 	// A peer has announced it, so it is durable there; a switch of ours is not yet.
 	if by != "" {
 		c.showHeard(m)

@@ -87,6 +87,9 @@ func (c *Core) infoPeriod(i *instance) time.Duration {
 	if i.replica != nil && i.replica.linkWatch.Active() {
 		period = min(period, relinkPoll)
 	}
+	if i.replica != nil && i.replica.isWitnessedSeed() {
+		period = min(period, fastInfo) // clients write to the source until a cut-over is seen
+	}
 	if i.awaitsRewriteToJoin() {
 		return min(period, joinPoll)
 	}
@@ -182,6 +185,7 @@ func (c *Core) infoReply(i *instance, v resp.Value, sentAt time.Duration) {
 		c.reviewCopies(i.of)
 	}
 	if r := i.replica; r != nil {
+		c.considerCutOver(i.of, r)
 		c.considerRole(i.of, r)
 		c.considerFollowingByIP(i.of, r)
 		c.considerPromotion(i.of, r, sentAt)
@@ -454,7 +458,7 @@ func (c *Core) considerRole(m *master, r *replica) {
 	if c.now.Mono-r.demotedAt < demoteAgain || c.outvoted(m) || r.isNode() || r.left || r.nameUnchecked() {
 		return
 	}
-	if !c.mayRepoint(m, r) {
+	if !c.mayRepoint(m, r) || r == m.cutOverTarget() {
 		return
 	}
 	if r.role == replication.Master {

@@ -95,6 +95,7 @@ func (c *Core) load(f *conf.Master, of *shard) error {
 		}
 	}
 	c.loadFormerMasters(m)
+	c.loadAdoptedFrom(m)
 	for _, p := range f.Sentinels {
 		addr, ok := c.address(p.Addr.Host, p.Addr.Port)
 		if !ok {

@@ -75,6 +75,14 @@ const StepForMigration = "If this is a migration, end it with REPLICAOF NO ONE o
 
 const textMayBeMigrating = "may be the source of a migration, so it is not adopted and no replica is promoted. " + StepForMigration
 
+// MayBeSingleTarget reports whether a seed that replicates from an outside master may be the target of a
+// migration. A full sync clears the second replication ID, which a planned failover leaves.
+//
+// Rule: D-18.
+func MayBeSingleTarget(seed *replication.Info) bool {
+	return seed.Role == replication.Replica && !hasSecondID(seed)
+}
+
 func hasSecondID(in *replication.Info) bool {
 	return in.ReplID2 != "" && in.ReplID2 != replication.NoReplID
 }
