@@ -21,8 +21,11 @@ const (
 		"metrics.serviceMonitor.enabled=true,metrics.serviceMonitor.labels.a=b,metrics.prometheusRule.enabled=true,server.resources.limits.memory=1.5Gi"
 )
 
-// helm runs a command that contacts no cluster.
+// helm runs a command that contacts no cluster. It supplies the password that the chart then needs.
 func helm(t *testing.T, command, values string) (string, error) {
+	if !strings.Contains(values, "auth.existingSecret") {
+		values = "auth.password=secret," + values
+	}
 	return helmOn(t, "../"+chart, command, values)
 }
 
@@ -43,6 +46,10 @@ func helmOn(t *testing.T, dir, command, values string) (string, error) {
 func rendered(t *testing.T, values string) map[string]map[string]any {
 	out, err := helm(t, "template cache --namespace shop", values)
 	require.NoError(t, err, out)
+	return objectsIn(t, out)
+}
+
+func objectsIn(t *testing.T, out string) map[string]map[string]any {
 	all := map[string]map[string]any{}
 	for decoder := yaml.NewDecoder(strings.NewReader(out)); ; {
 		var object map[string]any
@@ -194,23 +201,6 @@ func TestBindJobStaysUntilItsPodChanges(t *testing.T) {
 	require.LessOrEqual(t, len(jobName("fullnameOverride="+strings.Repeat("a", 40))), 63, "the name becomes a label")
 }
 
-// Rule: M-32.
-func TestChartWarnsAboutUnquotedTags(t *testing.T) {
-	install := func(values string) string {
-		path := filepath.Join(t.TempDir(), "values.yaml")
-		require.NoError(t, os.WriteFile(path, []byte(values), 0o600))
-		out, err := helm(t, "install cache --dry-run=client --values "+path, "")
-		require.NoError(t, err, out)
-		return out
-	}
-	require.NotContains(t, install(`{server: {image: {tag: "8.0"}}, metrics: {image: null}}`), "Warning:")
-	out := install("{server: {image: {tag: 8.0}}, image: {tag: 20260101}}")
-	require.Contains(t, out, "Warning: server.image.tag was read as the number 8.")
-	require.Contains(t, out, "Warning: image.tag was read as the number 20260101.")
-	require.Contains(t, install(`{global: {defaultStorageClass: fast}}`), "Warning: global.defaultStorageClass has no effect")
-	require.Contains(t, out, `"gosentinel:20260101"`)
-}
-
 const platformValues = "global.imageRegistry=mirror.test/hub,global.storageClass=shared,commonLabels.team=shop,priorityClassName=high," +
 	"service.type=LoadBalancer,service.annotations.internal=only,pdb.create=false,metrics.enabled=true,auth.acl.existingSecret=users"
 
@@ -247,7 +237,7 @@ func TestSubchartLeavesTheReleaseNameToItsParent(t *testing.T) {
 	require.NoError(t, os.CopyFS(parent+"/charts/gosentinel", os.DirFS("../"+chart)))
 	const header = "apiVersion: v2\nname: shop\nversion: 1.0.0\n"
 	require.NoError(t, os.WriteFile(parent+"/Chart.yaml", []byte(header), 0o600))
-	out, err := helmOn(t, parent, "template shop", "gosentinel.image.repository=x,gosentinel.networkPolicy.enabled=true")
+	out, err := helmOn(t, parent, "template shop", "gosentinel.image.repository=x,gosentinel.auth.password=secret,gosentinel.networkPolicy.enabled=true")
 	require.NoError(t, err, out)
 	require.NotContains(t, out, `name: "shop"`)
 	require.Contains(t, out, "redis://shop-gosentinel.")

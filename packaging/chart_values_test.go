@@ -122,33 +122,6 @@ func TestNameOverride(t *testing.T) {
 	}
 }
 
-// Rule: M-33.
-func TestNameOverrideCannotChange(t *testing.T) {
-	// The parent's definition replaces the lookup, which needs a cluster.
-	const installed = `{{ define "gosentinel.statefulSets" }}{"items": [{
-		"metadata": {"name": "shop-sentinel", "annotations": {"meta.helm.sh/release-name": "shop"}},
-		"spec": {"selector": {"matchLabels": {"app.kubernetes.io/name": "gosentinel"}},
-			"template": {"metadata": {"annotations": {"gosentinel/config": "port 26379"}}}}}]}{{ end }}`
-	parent := parentChart(t)
-	require.NoError(t, os.Mkdir(parent+"/templates", 0o700))
-	require.NoError(t, os.WriteFile(parent+"/templates/_installed.tpl", []byte(installed), 0o600))
-	const renamed = "gosentinel.nameOverride=kv"
-	for _, c := range []struct {
-		release, values string
-		refused         bool
-	}{
-		{"shop", "", false},
-		{"shop", renamed, true},
-		{"shop", renamed + ",gosentinel.fullnameOverride=shop", true},
-		{"shop", renamed + ",gosentinel.fullnameOverride=second", false},
-		{"other", renamed, false},
-	} {
-		out, err := helmOn(t, parent, "template "+c.release, "gosentinel.image.repository=x,"+c.values)
-		require.Equal(t, c.refused, err != nil, "%v: %s", c, out)
-		require.Equal(t, c.refused, strings.Contains(out, "nameOverride cannot change"), c)
-	}
-}
-
 // parentChart returns the directory of a chart that has gosentinel as its subchart.
 func parentChart(t *testing.T) string {
 	parent := t.TempDir()
@@ -159,12 +132,12 @@ func parentChart(t *testing.T) string {
 
 // Rule: M-33.
 func TestSubchartSharesGlobalValues(t *testing.T) {
-	out, err := helmOn(t, parentChart(t), "template shop", "gosentinel.image.repository=x,gosentinel.nameOverride=kv,global.domain=a,global.imagePullSecrets={pull}")
+	out, err := helmOn(t, parentChart(t), "template shop", "gosentinel.image.repository=x,gosentinel.auth.password=secret,gosentinel.nameOverride=kv,global.domain=a,global.imagePullSecrets={pull}")
 	require.NoError(t, err, out)
 	require.Contains(t, out, `imagePullSecrets: [{"name":"pull"}]`)
 	require.Contains(t, out, "redis://shop-kv.")
 	for value, want := range map[string]string{"pull": `[{"name":"pull"}]`, "": "[]"} {
-		out, err = helmOn(t, parentChart(t), "template shop", "gosentinel.image.repository=x,global.imagePullSecrets="+value)
+		out, err = helmOn(t, parentChart(t), "template shop", "gosentinel.image.repository=x,gosentinel.auth.password=secret,global.imagePullSecrets="+value)
 		require.NoError(t, err, out)
 		require.Contains(t, out, "imagePullSecrets: "+want)
 	}
@@ -230,5 +203,23 @@ func TestNotesWarnOfClientsWithoutALocalProxy(t *testing.T) {
 		out, err := helm(t, "install cache --dry-run=client", values)
 		require.NoError(t, err, out)
 		require.Equal(t, warns, strings.Contains(out, "hang for 15 minutes"), values)
+	}
+}
+
+// The users' Secret can have "user default off".
+//
+// Rule: M-31.
+func TestNoPodNeedsTheDefaultUser(t *testing.T) {
+	all := rendered(t, "metrics.enabled=true")
+	require.Contains(t, at(all["ConfigMap/cache"], "data", "profile"), "\ninstance-user cache.shop\n")
+	require.Contains(t, fmt.Sprint(all["Pod/cache-test"]), " --user=cache.shop ")
+	require.Contains(t, fmt.Sprint(all["StatefulSet/cache-server"]), "name:REDIS_USER value:cache.shop]")
+}
+
+// Rule: M-33.
+func TestModuleDirectoryFollowsTheImage(t *testing.T) {
+	for repository, want := range map[string]string{"redis": "/usr/local/lib/redis/modules", "valkey/valkey-bundle": "/usr/lib/valkey"} {
+		servers := rendered(t, "server.image.repository="+repository)["StatefulSet/cache-server"]
+		require.Contains(t, fmt.Sprint(servers), "name:GOSENTINEL_MODULE_DIR value:"+want+"]")
 	}
 }

@@ -139,7 +139,7 @@ func TestChartUpgradesReleases(t *testing.T) {
 		defaults := filepath.Join(path, "../../values.yaml")
 		// Users keep either only their own values, or an edited copy of the release's values.yaml.
 		for _, files := range []string{own, defaults + "," + own} {
-			out, err := helm(t, "template cache --namespace shop --values "+files, "")
+			out, err := helmOn(t, "../"+chart, "template cache --namespace shop --values "+files, "")
 			require.NoError(t, err, out)
 			got := stableFactsOf(t, out)
 			for line := range strings.Lines(string(recorded)) {

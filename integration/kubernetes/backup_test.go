@@ -24,7 +24,7 @@ func backupJobs(t *testing.T) {
 
 	// Argo CD applies the output of "helm template", in which the release's revision is always 1.
 	for _, team := range []string{"shop", "billing"} {
-		r.run("helm get values cache -o yaml | helm template cache $chart --values - --show-only templates/backup.yaml --set podLabels.team=" + team + " >backup.yaml")
+		r.run("helm get values cache -o yaml | helm template cache $chart --values - --show-only templates/backup.yaml --set auth.password=unused,podLabels.team=" + team + " >backup.yaml")
 		r.run("kubectl apply -f backup.yaml")
 		r.until("kubectl get pods -l team="+team, "Completed")
 		r.run("kubectl diff -f backup.yaml")

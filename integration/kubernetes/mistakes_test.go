@@ -34,7 +34,12 @@ func throughService(service, command string) string {
 func mistakes(t *testing.T) {
 	r := newRelease(t, "redis-cli")
 	r.install("--set server.image.tag=test-8,podAntiAffinityPreset=hard")
+	r.settle(3)
+	r.until("kubectl exec cache-sentinel-0 -- gosentinel doctor --fail-on info", `(?m)^0 findings`)
 	r.upgrade("global.storageClass=ignored") // it applies only at installation
+	r.fails("set fullnameOverride=cache", "helm upgrade cache $chart --reuse-values --set fullnameOverride=other")
+	r.fails("persistence.enabled cannot change", "helm upgrade cache $chart --reuse-values --set persistence.enabled=false")
+	r.run("helm install cache $chart --namespace $ns-missing --create-namespace --dry-run=server" + testValues) // it generates a password
 	require.Equal(t, "from the module", r.run(throughService("cache", "EXAMPLE.HELLO")))
 	r.scenario("grow the volumes", func() {
 		const pods = "kubectl get pods -o jsonpath={..metadata.uid}" + ownPods
@@ -120,13 +125,14 @@ func (r *release) crashWithoutPersistence() {
 // Rule: M-33, M-41, M-43, M-46.
 func transfers(t *testing.T) {
 	r := newRelease(t, "redis-cli")
-	r.run("kubectl create secret generic users '--from-literal=users.acl=user billing on >secret +ping'")
-	notes := r.run("helm install cache $chart" + development + ",persistence.size=200Mi,auth.acl.existingSecret=users," +
+	r.run("kubectl create secret generic users '--from-literal=users.acl=user billing on >secret ~* +ping +set\nuser default off'")
+	r.fails("four times maxmemory", "helm install cache $chart"+development+",persistence.size=200Mi")
+	r.run("helm install cache $chart" + development + ",auth.acl.existingSecret=users," +
 		"metrics.enabled=true,metrics.image.repository=exporter,metrics.image.tag=test,backup.enabled=true")
-	require.Contains(t, notes, "persistence.size is less than")
 	r.until(throughService("cache", "AUTH billing secret"), "^OK$") // a node learns of a ready pod later than Helm does
 	r.until("kubectl get --raw /api/v1/namespaces/$ns/pods/cache-server-0:9121/proxy/metrics", "\nredis_up 1")
-	require.Equal(t, "OK", r.run(throughService("cache", "SET state saved")))
+	require.Contains(t, r.run(throughService("cache", "--user billing --pass secret SET state saved")), "OK")
+	require.Contains(t, r.run("helm test cache --logs; kubectl delete pod cache-test"), "Wrote and read")
 	r.run("kubectl create job now --from cronjob/cache-backup; kubectl wait --for=condition=Complete job/now --timeout 2m; kubectl delete job now")
 	r.run("helm uninstall cache --wait; kubectl delete pvc data-cache-server-0 data-cache-sentinel-0")
 

@@ -1,4 +1,4 @@
-# The chart warns of other global values, unless it is a subchart and shares them with other charts.
+# The chart reads no other global values.
 global:
   imageRegistry: "" # replaces the registry of image, server.image and metrics.image
   imagePullSecrets: [] # added to imagePullSecrets
@@ -26,7 +26,7 @@ server:
   image:
     registry: ""
     repository: redis
-    tag: "8.8" # keep the quotes: an unquoted 8.0 becomes the floating tag 8
+    tag: "8.8" # in quotes
     digest: ""
     pullPolicy: IfNotPresent
   replicaCount: 3
@@ -85,7 +85,8 @@ pdb:
 # Append-only files for the servers. The Sentinels always get a small volume of this class for their votes.
 persistence:
   enabled: true
-  size: 8Gi
+  size: 8Gi # at least four times maxmemory
+  allowUndersized: false # accepts a smaller size, for volumes that cannot grow
   storageClass: ""
 
 # Scheduled backups to a volume of their own, which "helm uninstall" keeps.
@@ -110,11 +111,11 @@ backup:
     annotations: {} # only with create
 
 auth:
-  # Generated at installation if empty, and kept by upgrades.
+  # If empty, "helm install" generates it and upgrades keep it. "helm template" needs this or existingSecret.
   password: ""
   # A second password that is accepted during a rotation.
   additionalPassword: ""
-  # Use this with tools that run "helm template". The key has one password per line; the first is sent.
+  # The key has one password per line; the first is sent.
   existingSecret: ""
   existingSecretPasswordKey: password
   acl:

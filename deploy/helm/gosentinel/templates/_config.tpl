@@ -114,6 +114,7 @@ version 1
 sentinel {{ include "gosentinel.seeds" . }}
 user {{ include "gosentinel.user" . }}
 pass-file password
+instance-user {{ include "gosentinel.user" . }}
 instance-pass-file password
 probe 127.0.0.1:8080
 {{- if .Values.tls.enabled }}

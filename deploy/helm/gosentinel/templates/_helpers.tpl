@@ -32,6 +32,30 @@ own the release's name. The workloads keep that name as their prefix, because th
 {{ if .Release.IsUpgrade }}{{ lookup "apps/v1" "StatefulSet" .Release.Namespace "" | toJson }}{{ else }}{}{{ end }}
 {{- end }}
 
+{{/* The installed ConfigMap as JSON, or {}. */}}
+{{- define "gosentinel.installedConfigMap" -}}
+{{- $former := lookup "v1" "ConfigMap" .Release.Namespace (include "gosentinel.name" .) }}
+{{- lookup "v1" "ConfigMap" .Release.Namespace (include "gosentinel.mainName" .) | default $former | toJson }}
+{{- end }}
+
+{{/*
+A component's installed configuration file, or nothing. Takes (list $ component). The ConfigMap's name changes
+with a subchart's alias, and the servers' StatefulSet is absent while their volumes grow, so either can have it.
+*/}}
+{{- define "gosentinel.installedConfig" -}}
+{{- $root := first . }}
+{{- $set := lookup "apps/v1" "StatefulSet" $root.Release.Namespace (printf "%s-%s" (include "gosentinel.name" $root) (last .)) }}
+{{- $copy := dig "data" (print (last .) ".conf") "" (include "gosentinel.installedConfigMap" $root | fromJson) }}
+{{- dig "spec" "template" "metadata" "annotations" "gosentinel/config" $copy $set }}
+{{- end }}
+
+{{/* The value of a directive's last line in a configuration file, or nothing. Takes (list text directive). */}}
+{{- define "gosentinel.directive" -}}
+{{- with regexFindAll (printf "(?im)^[ \\t]*%s[ \\t]+\\S.*" (last .)) (first .) -1 }}
+{{- last . | trim | substr (len (last $)) -1 | trim | trimAll "\"'" }}
+{{- end }}
+{{- end }}
+
 {{/* The name and key of the Secret from which the installed pods read their passwords, as YAML. */}}
 {{- define "gosentinel.installedSecret" -}}
 {{- range dig "spec" "template" "spec" "volumes" list (include "gosentinel.installed" . | fromJson) }}

@@ -29,6 +29,11 @@
 {{- fail (printf "create the Secret %s with the present password under the key %s first" $name $auth.existingSecretPasswordKey) }}
 {{- end }}
 
+{{- /* A cluster replies with a list even for an empty or missing namespace. Without a cluster, lookup returns nothing. */}}
+{{- if not (or $auth.existingSecret $auth.password $previous (lookup "apps/v1" "StatefulSet" .Release.Namespace "")) }}
+{{- fail "set auth.existingSecret or auth.password: without access to the cluster, as in helm template and Argo CD, each rendering would generate another password. For a release that already runs, use its present password. For a dry run, pass --dry-run=server" }}
+{{- end }}
+
 {{- if not $auth.existingSecret }}
 apiVersion: v1
 kind: Secret

@@ -1,3 +1,4 @@
+{{- $isValkey := contains "valkey" .Values.server.image.repository -}}
 apiVersion: apps/v1
 kind: StatefulSet
 {{ include "gosentinel.metadata" (list . "server") }}
@@ -38,7 +39,7 @@ spec:
             - --masterauth-file=/etc/gosentinel/password
             - --user-pass-file={{ include "gosentinel.user" . }}=/etc/gosentinel/password
             - --
-            - {{ ternary "valkey" "redis" (contains "valkey" .Values.server.image.repository) }}-server
+            - {{ ternary "valkey" "redis" $isValkey }}-server
             - /etc/gosentinel/server.conf
             - --replica-announce-ip
             - $(POD_NAME).{{ include "gosentinel.domain" . }}
@@ -47,7 +48,8 @@ spec:
             - {name: http, containerPort: 8080}
           resources: {{ toJson .Values.server.resources }}
           {{- include "gosentinel.env" . | nindent 10 }}
-            - {name: GOSENTINEL_MODULE_DIR, value: /usr/local/lib/redis/modules}
+            # The entry points of redis and valkey/valkey-bundle load the modules there. valkey/valkey has none.
+            - {name: GOSENTINEL_MODULE_DIR, value: {{ ternary "/usr/lib/valkey" "/usr/local/lib/redis/modules" $isValkey }}}
             {{- include "gosentinel.more" (list .Values.server.extraEnvVars 12) }}
           {{- include "gosentinel.probes" "/readyz" | nindent 10 }}
           {{- include "gosentinel.container" . | nindent 10 }}
@@ -59,6 +61,7 @@ spec:
           {{- include "gosentinel.imageOf" (list . (required "metrics.image is missing; upgrade with --reset-then-reuse-values" .Values.metrics.image)) | nindent 10 }}
           env:
             - {name: REDIS_ADDR, value: "unix:///opt/gosentinel/server.sock"}
+            - {name: REDIS_USER, value: {{ include "gosentinel.user" . | quote }}}
             - name: REDIS_PASSWORD
               valueFrom: {secretKeyRef: {name: {{ include "gosentinel.secret" . | quote }}, key: {{ include "gosentinel.passwordKey" . | quote }}}}
           ports: [{name: metrics, containerPort: 9121}]

@@ -11,6 +11,7 @@ spec:
       args:
         - check-write
         - --uri={{ include "gosentinel.url" . }}
+        - --user={{ include "gosentinel.user" . }}
         - --pass-file=/etc/gosentinel/password
         {{- if .Values.tls.enabled }}
         - --cacert=/etc/gosentinel/ca.crt

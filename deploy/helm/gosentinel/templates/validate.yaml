@@ -1,24 +1,7 @@
-{{- /* The checks that values.schema.json cannot express, or not with a useful message. */}}
+{{- /* The checks that values.schema.json cannot express, or not with a useful message. See also upgrade.yaml. */}}
 {{- $name := include "gosentinel.name" . }}
 {{- if not (regexMatch "^[a-z]([a-z0-9-]{0,38}[a-z0-9])?$" $name) }}
 {{- fail (printf "%q cannot name the Services: set fullnameOverride to at most 40 lower-case letters, digits and dashes, starting with a letter" $name) }}
-{{- end }}
-{{- /* All subcharts share .Release. */}}
-{{- $claim := print "gosentinel/" $name }}
-{{- if ne (get .Release $claim | default .Template.BasePath) .Template.BasePath }}
-{{- fail "this release has several gosentinel subcharts: give each its own fullnameOverride" }}
-{{- end }}
-{{- $_ := set .Release $claim .Template.BasePath }}
-
-{{- /* Another nameOverride changes the immutable selectors, or replaces the group with an empty one under another name. */}}
-{{- $isRenamed := not (or .Values.fullnameOverride (include "gosentinel.installed" . | fromJson)) }}
-{{- range (include "gosentinel.statefulSets" . | fromJson).items }}
-{{- $isGroup := and (hasSuffix "-sentinel" .metadata.name) (dig "spec" "template" "metadata" "annotations" "gosentinel/config" "" .) }}
-{{- $isInRelease := eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" .) $.Release.Name }}
-{{- $appName := dig "spec" "selector" "matchLabels" "app.kubernetes.io/name" "" . }}
-{{- if and $isGroup $isInRelease (ne $appName (include "gosentinel.appName" $)) (or $isRenamed (eq .metadata.name (print $name "-sentinel"))) }}
-{{- fail (printf "nameOverride cannot change in an upgrade: the StatefulSet %s has app.kubernetes.io/name=%s. Restore the value; to add another group to the release, give it a fullnameOverride" .metadata.name $appName) }}
-{{- end }}
 {{- end }}
 
 {{- with .Values }}
@@ -65,41 +48,30 @@
 {{- end }}
 {{- end }}
 
-{{- /* Old and new pods must work together during a rolling update. */}}
-{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "gosentinel.mainName" .) | default (lookup "v1" "ConfigMap" .Release.Namespace $name) }}
-{{- with dig "data" "sentinel.conf" "" $installed }}
-{{- if ne (contains "tls-port" .) $.Values.tls.enabled }}
-{{- fail "tls.enabled cannot change in an upgrade; install a new release and restore a backup" }}
-{{- end }}
-{{- if not (contains (printf "sentinel monitor %s " $.Values.sentinel.masterSet) .) }}
-{{- fail "sentinel.masterSet cannot change in an upgrade; install a new release and restore a backup" }}
-{{- end }}
-{{- $sentinels := regexFind "#gosentinel sentinels .*" . | splitList "," | len }}
-{{- $servers := regexFind "#gosentinel servers .*" . | splitList "," | len }}
-{{- if or (ne (eq $sentinels 1) (eq (int $.Values.sentinel.replicaCount) 1)) (and (gt $servers 1) (eq (int $.Values.server.replicaCount) 1)) }}
-{{- fail "a release cannot change to or from the development size; install a new release and import the data" }}
-{{- end }}
-{{- if has (sub $sentinels $.Values.sentinel.replicaCount | int) (list 4 -4) }}
-{{- fail "change sentinel.replicaCount by at most 2 at a time, so that the remaining Sentinels are a majority" }}
+{{- /* The remaining checks accept what an installed release already has, so that it can still be upgraded. */}}
+{{- $maxmemory := include "gosentinel.maxmemory" . | int64 }}
+{{- $installedMaxmemory := include "gosentinel.directive" (list (include "gosentinel.installedConfig" (list . "server")) "maxmemory") | int64 }}
+{{- with .Values.persistence }}
+{{- if and .enabled (not .allowUndersized) (gt $maxmemory $installedMaxmemory) (lt (include "gosentinel.bytes" .size | int64) (mul $maxmemory 4)) }}
+{{- fail (printf "persistence.size=%s may not hold the append-only file, its rewrite and a snapshot: it needs %dMi, four times maxmemory. Raise it (for an installed release, see \"Grow the volumes\" in the Kubernetes guide), or lower the servers' memory limit. If the volumes cannot grow, set persistence.allowUndersized=true" .size (divf $maxmemory 262144 | ceil | int64)) }}
 {{- end }}
 {{- end }}
 
-{{- /* A rollout begins with the highest pod, whether or not the others are ready. */}}
-{{- range list "server" "sentinel" }}
-{{- $workload := printf "%s-%s" $name . }}
-{{- $set := lookup "apps/v1" "StatefulSet" $.Release.Namespace $workload }}
-{{- $restarts := ne (dig "metadata" "annotations" (printf "gosentinel/%s-revision" .) "" $installed) (include "gosentinel.revision" (list $ .)) }}
-{{- $isAccepted := dig "metadata" "annotations" "gosentinel/allow-degraded-upgrade" "" $set }}
-{{- /* With no ready pod, there is nothing to protect, and the upgrade may be the repair. */}}
-{{- if and $restarts (dig "status" "readyReplicas" 0 $set) (not $isAccepted) }}
-{{- range $ordinal := until (sub $set.spec.replicas 1 | int) }}
-{{- $isReady := false }}
-{{- range dig "status" "conditions" list (lookup "v1" "Pod" $.Release.Namespace (printf "%s-%d" $workload $ordinal)) }}
-{{- if and (eq .type "Ready") (eq .status "True") }}{{ $isReady = true }}{{ end }}
+{{- /* YAML reads 8.0 as a number, which prints as 8. Larger numbers are dates or builds, not major versions. */}}
+{{- $servers := lookup "apps/v1" "StatefulSet" .Release.Namespace (print $name "-server") | toJson }}
+{{- range $key, $image := dict "image" .Values.image "server.image" .Values.server.image "metrics.image" (and .Values.metrics.enabled .Values.metrics.image | default dict) }}
+{{- if and (kindIs "float64" $image.tag) (lt (int64 $image.tag) 100) (not $image.digest) }}
+{{- if not (contains (include "gosentinel.imageOf" (list $ $image) | fromYaml | dig "image" "" | quote) $servers) }}
+{{- fail (printf "%s.tag was read as the number %d, a floating tag that can give pods different versions. Put the version in quotes; for an installed release, use the version that its pods run" $key (int64 $image.tag)) }}
 {{- end }}
-{{- if not $isReady }}
-{{- fail (printf "%s-%d is not ready, and this upgrade would stop a second pod. Repair it first, or accept an outage with: kubectl -n %s annotate statefulset %s gosentinel/allow-degraded-upgrade=yes" $workload $ordinal $.Release.Namespace $workload) }}
 {{- end }}
+{{- end }}
+
+{{- /* Other charts have global values for these purposes. A subchart receives those too, and some tools add their own. */}}
+{{- if not (or .Release.IsUpgrade (contains "/charts/" .Template.BasePath)) }}
+{{- range $key, $value := omit (.Values.global | default dict) "imageRegistry" "imagePullSecrets" "storageClass" }}
+{{- if and $value (regexMatch "(?i)storage|registry|pull|redis|valkey" $key) }}
+{{- fail (printf "global.%s has no effect in this chart, which reads global.imageRegistry, global.imagePullSecrets and global.storageClass; remove it" $key) }}
 {{- end }}
 {{- end }}
 {{- end }}
