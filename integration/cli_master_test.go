@@ -168,13 +168,16 @@ func TestAddAndRemoveSynchronousMaster(t *testing.T) {
 	require.Contains(t, typeCommand(t, 1, "", "master add mm %s sync-replicas 3 --sentinel %s", c.Redis[0].Addr(), all), "would block all writes")
 	require.Contains(t, typeCommand(t, 0, "", "master add mm %s sync-replicas 1 --sentinel %s", c.Redis[0].Addr(), all), "Synchronous mode of mm is")
 	require.Contains(t, typeCommand(t, 1, "", "master remove mm --sentinel %s", first), "config set mm sync-replicas 0")
-	typeCommand(t, 0, "", "config set mm sync-replicas 0 --sentinel %s", first)
+	typeCommand(t, 0, "", "config set mm unreachable-after 1s --sentinel %s", first)
+	out := typeCommand(t, 0, "", "config set mm sync-replicas 0 --sentinel %s", first)
+	require.Contains(t, out, "unreachable-after")
+	require.NotContains(t, out, "causes a failover")
 	typeCommand(t, 0, "", "master remove mm --sentinel %s", first)
 
 	// A login that cannot publish hello messages passes the first check.
 	_, err := c.Redis[0].Do("ACL", "SETUSER", "mute", "on", ">secret", "resetchannels", "+@all")
 	require.NoError(t, err)
-	out := typeCommand(t, 5, "secret", "master add mm %s auth-user mute auth-pass - --timeout %s --sentinel %s", c.Redis[0].Addr(), 100*time.Millisecond, all)
+	out = typeCommand(t, 5, "secret", "master add mm %s auth-user mute auth-pass - --timeout %s --sentinel %s", c.Redis[0].Addr(), 100*time.Millisecond, all)
 	require.Contains(t, out, "incomplete on 3 of 3")
 }
 

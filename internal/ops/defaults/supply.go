@@ -101,6 +101,7 @@ func (f *file) update() string {
 			f.add(c)
 		}
 	}
+	f.withdrawUnreachableAfter()
 	var texts []string
 	for _, l := range f.lines {
 		texts = append(texts, l.text)

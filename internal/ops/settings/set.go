@@ -69,6 +69,10 @@ func (o *change) run(ctx context.Context) (*admin.Report, error) {
 			return nil, err
 		}
 	}
+	err = o.endFastFailover(before)
+	if err != nil {
+		return nil, err
+	}
 	o.warnIfManaged(before)
 	err = o.confirmDurations(before)
 	if err != nil {
@@ -105,6 +109,31 @@ func (o *change) syncReplicas() (k int, ok bool) {
 	value, _ := o.assigned(conf.SyncReplicasOption)
 	k, err := strconv.Atoi(value)
 	return k, err == nil && !o.Global
+}
+
+// endFastFailover turns unreachable-after off together with synchronous mode, without which a failover after
+// so short an outage loses writes. A value in the same command wins.
+func (o *change) endFastFailover(before []*memberSettings) error {
+	const option = "gosentinel-unreachable-after"
+	replicas, setsMode := o.syncReplicas()
+	_, isAssigned := o.assigned(option)
+	if !setsMode || replicas > 0 || isAssigned {
+		return nil
+	}
+	hasBoth := slices.ContainsFunc(before, func(m *memberSettings) bool {
+		return m != nil && o.isOn(m, conf.SyncReplicasOption) && o.isOn(m, option)
+	})
+	if !hasBoth {
+		return nil
+	}
+	off, err := ParseAssignments([]string{option, "0"}, false, nil)
+	o.Assignments = slices.Concat(off, o.Assignments)
+	return err
+}
+
+func (o *change) isOn(m *memberSettings, option string) bool {
+	value := m.values[o.key(option)].value
+	return value != "" && value != "0"
 }
 
 // validate checks the assignments against one Sentinel's present state.
