@@ -192,7 +192,7 @@ func TestDoctorWithoutPasswordIsIncomplete(t *testing.T) {
 	s, err := bed.Sentinel("sentinel", testbed.SentinelOptions{Lines: []string{monitor, "sentinel auth-pass mm right"}})
 	require.NoError(t, err)
 	status, _, errs := invoke(t, s, "doctor", "--check", "rejoin-auth,writable-replica,quorum-setting")
-	require.Zero(t, status, errs)
+	require.Equal(t, 5, status, errs)
 	require.Contains(t, errs, "the diagnosis is incomplete: 2 checks could not run")
 }
 

@@ -100,6 +100,7 @@ func (o *restoreCommand) run(ctx context.Context, g *transfer.Group, paths []str
 		return nil, nil, &failure{statusUsage, fmt.Errorf("unexpected argument %q: a single master takes one file", paths[1])}
 	}
 	r, err := g.Restore(ctx, inputs, o.selection)
+	g.IsIncomplete = g.IsIncomplete || r.EvictedKeys > 0
 	return r, restoreReport(r), err
 }
 

@@ -38,6 +38,9 @@ type Options struct {
 // Group is a master with its replicas and Sentinels.
 type Group struct {
 	Options
+	// IsIncomplete is set once a notice has described a part of the job that is not done.
+	IsIncomplete bool
+
 	sentinels *survey.Asker
 	servers   []*server      // the configured master first
 	shards    []*shard       // of a cluster
@@ -47,6 +50,12 @@ type Group struct {
 	// acceptsLostShards is set once a backup has removed those from shards.
 	acceptsLostShards bool
 	journals          map[string]timeline.Summary // by address
+}
+
+// fallShort reports a part of the job that is not done, although the rest continues.
+func (g *Group) fallShort(text string) {
+	g.IsIncomplete = true
+	g.Notice("Warning: " + text)
 }
 
 // Open finds the servers of a group.

@@ -382,7 +382,7 @@ func (i *Importer) Abort(ctx context.Context) error {
 	if err == nil {
 		refusal := i.source.configure(ctx, shared.Source)
 		if refusal != nil {
-			i.Notice(fmt.Sprintf("Warning: the source may still refuse writes (%v). Run there: %s", refusal, strings.Join(undoCommands(shared.Source), "; ")))
+			i.fallShort(fmt.Sprintf("the source may still refuse writes (%v). Run there: %s", refusal, strings.Join(undoCommands(shared.Source), "; ")))
 		}
 		err = i.end(ctx, func(context.Context) {})
 	}
@@ -418,7 +418,7 @@ func (i *Importer) abortWithoutMarks(ctx context.Context) error {
 	i.removeLoginFiles(ctx)
 	before, _ := i.source.present(ctx, fence) // a source that has been shut down needs nothing
 	if slices.Equal(before, fence) {
-		i.Notice("Warning: the source still refuses writes, and its earlier settings are unknown. Unless the applications have moved to the group, run there: " + strings.Join(undoCommands(before), "; "))
+		i.fallShort("the source still refuses writes, and its earlier settings are unknown. Unless the applications have moved to the group, run there: " + strings.Join(undoCommands(before), "; "))
 	}
 	i.Result.State = Aborted
 	return nil

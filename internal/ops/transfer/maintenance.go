@@ -57,7 +57,7 @@ func (g *Group) operatorMaintenance(ctx context.Context) time.Time {
 	return time.Now().Add(remaining)
 }
 
-// continueMaintenance only warns of a failure, because a repeat of the whole command would be the wrong remedy.
+// continueMaintenance returns no error, because a repeat of the whole command would be the wrong remedy.
 func (g *Group) continueMaintenance(ctx context.Context, end time.Time) {
 	remaining := time.Until(end).Round(time.Second)
 	if remaining <= 0 {
@@ -65,7 +65,7 @@ func (g *Group) continueMaintenance(ctx context.Context, end time.Time) {
 	}
 	err := g.suspendFailover(ctx, remaining)
 	if err != nil {
-		g.Notice(fmt.Sprintf("Warning: your maintenance mode has ended early: %v", err))
+		g.fallShort(fmt.Sprintf("your maintenance mode has ended early: %v", err))
 		return
 	}
 	g.Notice("Your maintenance mode continues for " + remaining.String() + ".")

@@ -146,6 +146,7 @@ func (g *Group) expandSets(given []*Input, needsAll bool) (inputs []*Input, err 
 				return nil, errors.New(lack + "; choose an earlier set or, to restore the other shards, add --partial")
 			}
 			g.Notice("Warning: " + lack + ".")
+			g.IsIncomplete = g.IsIncomplete || !in.Partial
 		}
 		for _, s := range m.Shards {
 			path := filepath.Join(dir, s.File)

@@ -110,7 +110,7 @@ func (g *Group) configureReplicas(ctx context.Context, source *server, settings 
 		cancel()
 		replica.client.Close()
 		if err != nil {
-			g.Notice("Warning: cannot change min-replicas-to-write on a replica of the source: " + err.Error())
+			g.fallShort("cannot change min-replicas-to-write on a replica of the source: " + err.Error())
 			continue
 		}
 		changed = append(changed, replica.address)
