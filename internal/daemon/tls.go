@@ -132,6 +132,10 @@ func (k *tlsKeys) leaves() map[string]*x509.Certificate {
 		if len(config.Certificates) > 0 && config.Certificates[0].Leaf != nil {
 			leaves[use] = config.Certificates[0].Leaf
 		}
+		if config.GetCertificate != nil {
+			presented, _ := config.GetCertificate(nil) // it selects by the time alone, and cannot fail
+			leaves[use] = presented.Leaf
+		}
 	}
 	return leaves
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"gosentinel/internal/sys/readlimit"
 )
@@ -61,6 +62,7 @@ type Material struct {
 	Warnings []string
 
 	server, client []tls.Certificate // at most one each
+	interim        []tls.Certificate // of server
 	cas            *x509.CertPool    // nil if no CA is configured
 	versions       versions
 	ciphers        []uint16
@@ -101,6 +103,9 @@ func Load(s Settings) (*Material, error) {
 			completeChain(&own[i], cas)
 		}
 	}
+	if len(m.server) > 0 {
+		m.interim = loadInterim(s.Server.CertFile, m.server[0])
+	}
 	return m, nil
 }
 
@@ -115,6 +120,10 @@ func (m *Material) HasCAs() bool { return m.cas != nil && !m.cas.Equal(x509.NewC
 // tls-auth-clients. Without a configured CA, no client certificate is accepted.
 func (m *Material) Server(authClients string) *tls.Config {
 	c := m.base(m.server)
+	if m.interim != nil {
+		c.Certificates = nil // they would take precedence for a client that sends no server name
+		c.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return m.presented(time.Now()), nil }
+	}
 	if c.ClientCAs = m.cas; c.ClientCAs == nil {
 		c.ClientCAs = x509.NewCertPool() // nil would select the system trust store
 	}
