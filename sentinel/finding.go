@@ -92,6 +92,7 @@ const (
 	findingClock
 	findingProxyError
 	findingUnassigned
+	findingNoMemoryLimit
 )
 
 // findingKinds are the names of findings, and how much they matter.
@@ -153,6 +154,7 @@ var findingKinds = [...]struct {
 	findingMastersPiledUp:   {"masters-piled-up", LevelWarning},
 	findingOutOfMemory:      {"out-of-memory", LevelWarning},
 	findingMemoryNearlyFull: {"memory-nearly-full", LevelWarning},
+	findingNoMemoryLimit:    {"no-maxmemory", LevelNotice},
 	findingPersistence:      {"persistence", LevelWarning},
 
 	findingUnmatchedCandidate: {"unmatched-candidate", LevelWarning},

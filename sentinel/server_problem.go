@@ -190,6 +190,9 @@ func (c *Core) findServerProblems(m *master, add addFinding) {
 	if memory != nil && memory.IsNearlyFull() && !memory.IsFull() {
 		add(findingMemoryNearlyFull, &m.instance, "the master uses over 90%% of maxmemory and cannot evict keys").advise("%s", c.advised(m).RaiseMemory())
 	}
+	if memory != nil && memory.MaxMemoryBytes == 0 && c.advised(m).Deployment == advice.Init {
+		add(findingNoMemoryLimit, &m.instance, "the master has no maxmemory, so its data can grow until the kernel kills the servers").advise("%s", c.advised(m).LimitMemory())
+	}
 }
 
 func problemReasons(problems []ServerProblem) (reasons []Reason) {

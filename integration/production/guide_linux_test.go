@@ -2,6 +2,7 @@ package production
 
 import (
 	"bytes"
+	"crypto/x509"
 	"encoding/pem"
 	"fmt"
 	"regexp"
@@ -171,6 +172,8 @@ func (s *site) renew() {
 	dial := s.dialer()
 	for _, h := range s.hosts[:3] {
 		block, _ := pem.Decode([]byte(s.run("cat mymaster/renewed/*/" + h.IP + "/tls.crt")))
+		renewed, err := x509.ParseCertificate(block.Bytes)
+		require.NoError(s.t, err)
 		for _, port := range []string{":6379", ":6380", ":26379"} {
 			fixture.Until(s.t, patience, func() error {
 				conn, err := dial(h.IP + port)
@@ -178,7 +181,7 @@ func (s *site) renew() {
 					return err
 				}
 				defer conn.Close()
-				if !bytes.Equal(block.Bytes, conn.ConnectionState().PeerCertificates[0].Raw) {
+				if !bytes.Equal(renewed.RawSubjectPublicKeyInfo, conn.ConnectionState().PeerCertificates[0].RawSubjectPublicKeyInfo) {
 					return fmt.Errorf("%s%s still has the previous certificate", h.IP, port)
 				}
 				return nil

@@ -30,6 +30,8 @@ var variableParts = []struct {
 	{regexp.MustCompile(`\b\d+(\.\d+)? ?(ms|s|min)\b`), "DURATION"},
 	// A failover on a busy machine adds periods to the journal.
 	{regexp.MustCompile(`(?m)(^ +TIME +TIME .*\n)+`), "PERIODS\n"},
+	// The derived limit depends on the machine.
+	{regexp.MustCompile(`\d+% of [\d.]+ \w+|maxmemory \d+mb`), "LIMIT"},
 	{regexp.MustCompile(`\b\d+(\.\d+)? ([kKM]i?)?B\b|offset \d+`), "SIZE"},
 	{regexp.MustCompile(`(gosentinel|redis) \d+\.\d+\.\S+`), "$1 VERSION"},
 	{regexp.MustCompile(`\b[0-9a-f]{8}\b`), "ID"},
@@ -139,11 +141,14 @@ func TestManualShowsRealOutput(t *testing.T) {
 	s.awaitReady(s.hosts[:3]...)
 	s.showState(example{"README.md", "gosentinel"}, "ready: 1 of 1")
 	s.showState(example{"docs/guides/production.md", "Check the group"}, "ready: 1 of 1")
-	s.showState(example{"docs/guides/troubleshooting.md", "Read the output of doctor"}, "[memory]")
 
 	s.run(s.commands("Change a setting")[0])
 	change := example{"docs/guides/production.md", "Change a setting"}
 	require.NoError(t, change.compare(t, change.command(t), s.withManualAddresses(loggedStep.ReplaceAllString(s.run(change.command(t)), ""))))
+
+	s.run("echo 'maxmemory 0' >>mymaster/server.conf", apply)
+	s.showState(example{"docs/guides/troubleshooting.md", "Read the output of doctor"}, "[memory]")
+	s.run("sed -i '/^maxmemory 0/d' mymaster/server.conf", apply)
 
 	s.showFlush()
 

@@ -44,6 +44,10 @@ type deployment struct {
 	record           record
 	warning          string // for the instructions
 	previousEndpoint string // which new certificates name too
+	// delivered are the hosts for which apply derives files. It has fetched their certificates, so it may renew them.
+	delivered []string
+	// memoryLimit is the derived maxmemory. Until apply sets it, each host's files keep theirs.
+	memoryLimit *int64
 
 	shared, private directory
 	folders         map[string]directory // the scripts and the hosts' files, by directory

@@ -84,18 +84,18 @@ func addAndRenew(t *testing.T, root string, now time.Time) string {
 // Rule: M-20, M-21.
 func TestCertificatesAreValidOnlyForTheirHostAndTime(t *testing.T) {
 	root := create(t, testGroup)
-	afterExpiry := createdAt.AddDate(2, 0, 1)
+	renewedAt, afterExpiry := createdAt.AddDate(2, 0, 1), createdAt.AddDate(caYears, 0, 1)
 	files := readTree(t, root)
-	renewed := addAndRenew(t, root, afterExpiry)
+	renewed := addAndRenew(t, root, renewedAt)
 	later := readTree(t, root)
 	for _, host := range testHosts {
 		dir := hostDir(host)
 		require.NoError(t, verify(t, files, dir, host, createdAt.Add(-time.Hour)), "a host's clock may be behind")
-		require.NoError(t, verify(t, files, dir, host, createdAt.AddDate(2, 0, -1)))
+		require.NoError(t, verify(t, files, dir, host, createdAt.AddDate(caYears, 0, -1)))
 		require.ErrorContains(t, verify(t, files, dir, host, afterExpiry), "expired")
 		require.ErrorContains(t, verify(t, files, dir, "d.test", createdAt), "not d.test")
-		require.NoError(t, verify(t, later, path.Join(renewed, dir), host, afterExpiry))
-		require.NoError(t, verify(t, later, dir, host, afterExpiry))
+		require.NoError(t, verify(t, later, path.Join(renewed, dir), host, renewedAt))
+		require.NoError(t, verify(t, later, dir, host, renewedAt))
 	}
 	_, err := Renew(root, "main", createdAt.AddDate(19, 0, 0))
 	require.ErrorContains(t, err, "the CA expires on 2050-01-01")

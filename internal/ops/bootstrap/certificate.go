@@ -16,7 +16,8 @@ import (
 const (
 	caOrganization = "gosentinel CA"
 	caYears        = 20
-	hostYears      = 2
+	// minCAYears is the validity that a CA must have left to issue a certificate.
+	minCAYears = 2
 	// clockSkew backdates certificates for hosts whose clocks are behind.
 	clockSkew = 24 * time.Hour
 )
@@ -41,12 +42,12 @@ func (ca keyPair) issue(g *Group, host, alias string, now time.Time) (keyPair, e
 	}
 	template := &x509.Certificate{
 		Subject:   pkix.Name{Organization: []string{g.Name}, CommonName: host[:min(len(host), 64)]},
-		NotBefore: now.Add(-clockSkew), NotAfter: now.AddDate(hostYears, 0, 0),
+		NotBefore: now.Add(-clockSkew), NotAfter: issuer.Leaf.NotAfter,
 		BasicConstraintsValid: true, KeyUsage: x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
-	if template.NotAfter.After(issuer.Leaf.NotAfter) {
-		return keyPair{}, fmt.Errorf("the CA expires on %s, before a new certificate would; replace the CA", issuer.Leaf.NotAfter.Format(time.DateOnly))
+	if now.AddDate(minCAYears, 0, 0).After(issuer.Leaf.NotAfter) {
+		return keyPair{}, fmt.Errorf("the CA expires on %s, too soon for a new certificate; replace the CA", issuer.Leaf.NotAfter.Format(time.DateOnly))
 	}
 	for _, name := range []string{host, g.Endpoint, alias, "localhost", "127.0.0.1", "::1"} {
 		switch {
@@ -57,7 +58,16 @@ func (ca keyPair) issue(g *Group, host, alias string, now time.Time) (keyPair, e
 			template.IPAddresses = append(template.IPAddresses, net.ParseIP(name))
 		}
 	}
-	return sign(template, &issuer)
+	pair, err := sign(template, &issuer)
+	if err != nil {
+		return keyPair{}, err
+	}
+	issued, err := tls.X509KeyPair(pair.certificate, pair.key)
+	if err != nil {
+		return keyPair{}, err
+	}
+	pair.certificate, err = lastingCertificate(issued.Leaf, issuer)
+	return pair, err
 }
 
 // sign creates a key and its certificate, which is self-signed if there is no issuer.

@@ -36,6 +36,7 @@ func (d *deployment) derive(host string, now time.Time) (directory, error) {
 	if slices.Contains(d.Witnesses, host) {
 		removeServer(wanted)
 	}
+	d.addLimit(wanted, host)
 	d.addNodes(wanted, host)
 	for name, text := range d.folders[scriptsDir] {
 		wanted[hostplan.ScriptsDir+name] = text
@@ -62,7 +63,22 @@ func (d *deployment) derive(host string, now time.Time) (directory, error) {
 	if err != nil {
 		return nil, err
 	}
-	return files, d.addCertificate(files, host, now)
+	err = d.addCertificate(files, host, now)
+	if err != nil || !slices.Contains(d.delivered, host) {
+		return files, err
+	}
+	return files, d.extendCertificate(files)
+}
+
+// addLimit gives server.conf the derived maxmemory.
+//
+// Rule: M-140.
+func (d *deployment) addLimit(files directory, host string) {
+	if d.memoryLimit != nil {
+		files.AddLimit(*d.memoryLimit)
+		return
+	}
+	files.AddLimit(d.stored[host].DerivedLimit())
 }
 
 // removeServer turns a host's files into those of a witness.
@@ -113,7 +129,15 @@ func (d *deployment) addCertificate(files directory, host string, now time.Time)
 		d.record.noteGenerated(files["tls.crt"])
 	}
 	current, err := tls.X509KeyPair(files["tls.crt"], files["tls.key"])
-	for _, renewal := range d.renewals(host) {
+	renewals := d.renewals(host)
+	if err == nil {
+		// The renewal that the host has must not replace a certificate that apply has extended.
+		taken := slices.IndexFunc(renewals, func(renewal directory) bool { return bytes.Equal(renewal["tls.key"], files["tls.key"]) })
+		if taken >= 0 && d.shortLived(renewals[taken]) != nil {
+			renewals = renewals[taken+1:]
+		}
+	}
+	for _, renewal := range renewals {
 		renewed, renewedErr := tls.X509KeyPair(renewal["tls.crt"], renewal["tls.key"])
 		if renewedErr != nil {
 			continue

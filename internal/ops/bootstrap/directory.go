@@ -47,6 +47,9 @@ func Open(root string) (*Directory, error) {
 
 // Derive writes the files of all hosts. It fails if those of the needed hosts are incomplete.
 func (d *Directory) Derive(needed []string) error {
+	if needed != nil {
+		d.delivered = needed
+	}
 	files, err := d.save(time.Now())
 	if err != nil {
 		return err
@@ -58,6 +61,12 @@ func (d *Directory) Derive(needed []string) error {
 		}
 	}
 	return nil
+}
+
+// LimitMemory derives the files again with a maxmemory, or with none for 0. The operator's own setting wins.
+func (d *Directory) LimitMemory(bytes int64) error {
+	d.memoryLimit = &bytes
+	return d.Derive(nil)
 }
 
 // Removed returns the hosts that have yet to leave the group.

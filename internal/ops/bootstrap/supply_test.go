@@ -24,7 +24,7 @@ var suppliedFiles = []string{"manifest.json", "sentinel.conf", "server.conf", "s
 func withoutSupplied(tree map[string]string) map[string]string {
 	tree = maps.Clone(tree)
 	maps.DeleteFunc(tree, func(name, _ string) bool {
-		return path.Dir(name) != "." && slices.Contains(suppliedFiles, path.Base(name))
+		return path.Dir(name) != "." && (slices.Contains(suppliedFiles, path.Base(name)) || path.Base(name) == "tls.crt")
 	})
 	return tree
 }

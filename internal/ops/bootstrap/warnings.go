@@ -11,7 +11,7 @@ import (
 	"gosentinel/internal/ops/hostplan"
 )
 
-// Warnings describes secrets that are exposed or probably mistyped.
+// Warnings describes secrets that are exposed, probably mistyped or due to expire.
 //
 // Rule: M-62.
 func (d *Directory) Warnings() (warnings []string) {
@@ -19,6 +19,10 @@ func (d *Directory) Warnings() (warnings []string) {
 		if path.Ext(name) == ".pass" && hasOuterSpace(d.private[name]) {
 			warnings = append(warnings, filepath.Join(d.root, privateDir, name)+" has a leading or trailing space, which is part of the password")
 		}
+	}
+	expiry := d.expiryWarning()
+	if expiry != "" {
+		warnings = append(warnings, expiry)
 	}
 	var readable, tracked []string
 	listed, _ := d.git("", "ls-files", "-z") // Revise reports a git that fails

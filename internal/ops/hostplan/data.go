@@ -21,6 +21,7 @@ type Usage struct {
 	UsedBytes int64 // that count toward MaxMemory
 	Databases int   // up to the last one that has keys
 	Version   replication.Version
+	Evicts    bool `json:",omitempty"` // it has an eviction policy
 }
 
 // DataChange describes the update of one server.

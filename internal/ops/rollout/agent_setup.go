@@ -103,7 +103,7 @@ func (s setup) usage(ctx context.Context, of server) *hostplan.Usage {
 		return nil
 	}
 	u := &hostplan.Usage{MaxMemory: info.Number("maxmemory"), UsedBytes: info.Number("used_memory") - info.Number("mem_not_counted_for_evict")}
-	u.Version = replication.VersionOf(info)
+	u.Version, u.Evicts = replication.VersionOf(info), evicts(info["maxmemory_policy"])
 	for field := range info {
 		var index int
 		_, err = fmt.Sscanf(field, "db%d", &index)

@@ -115,11 +115,16 @@ func (g Group) FreeSpace(host, dir string) string {
 func (g Group) RaiseMemory() string {
 	switch g.Deployment {
 	case Init:
-		return "Delete keys, or raise maxmemory in server.conf in the group's directory and run " + Gosentinel("apply", g.Name)
+		return "Delete keys, or add memory to the hosts or raise maxmemory in server.conf in the group's directory, and run " + Gosentinel("apply", g.Name)
 	case Chart:
 		return "Delete keys, or raise the value server.resources.limits.memory, of which maxmemory is a share; " + kubernetesGuide("Upgrade and scale")
 	}
 	return "Delete keys, or raise maxmemory on every server"
+}
+
+// LimitMemory is the step for a group from init that has no maxmemory.
+func (g Group) LimitMemory() string {
+	return "Run " + Gosentinel("apply", g.Name) + ", which sets a limit or reports why it cannot"
 }
 
 // HowToChange completes advice about a setting. It is "" unless the group keeps its settings in shared files.
