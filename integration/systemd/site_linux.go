@@ -91,7 +91,7 @@ func (s *Site) configureSSH() {
 
 // Try runs commands on the administrator's machine.
 func (s *Site) Try(commands ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(s.t.Context(), 2*patience)
+	ctx, cancel := context.WithTimeout(s.t.Context(), 4*patience) // a removal with its rotation updates each host five times
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "bash", "-ec", read(s.t, "../systemd/remote.sh")+strings.Join(commands, "\n"))
 	cmd.Dir, cmd.WaitDelay = s.bed.Dir, time.Second

@@ -69,7 +69,7 @@ func TestBackupSavesTheLastCopy(t *testing.T) {
 		master.Crash()
 		for range 2 {
 			out, err := last.Command("backup", site.Name, dir, "--keep", "1").CombinedOutput()
-			require.NoError(t, err, "%s", out)
+			require.EqualError(t, err, "exit status 5", "%s", out)
 			require.Contains(t, string(out), "may lack")
 			g.fails("The group is down", g.restoreOf(nil)...)
 			last.Sentinel.Kill()

@@ -162,7 +162,7 @@ func TestOneMasterIntoThreeShardsIntoFour(t *testing.T) {
 // savesALostShard follows the advice of a backup that finds a master dead.
 func (c sharded) savesALostShard() {
 	c.master(2).Kill()
-	_, advice, _ := strings.Cut(string(c.expect(0, "from 2 shards(?s).*lacks the slots", "backup", c.bed.Dir, "--max-pause", "20s")), "run on its host: gosentinel ")
+	_, advice, _ := strings.Cut(string(c.expect(5, "from 2 shards(?s).*lacks the slots", "backup", c.bed.Dir, "--max-pause", "20s")), "run on its host: gosentinel ")
 	save := exec.Command(c.bed.Programs.Ours, append(strings.Fields(advice), "--sentinel", c.Sentinels[0].Addr())...)
 	save.Dir = c.bed.Dir
 	out, err := save.CombinedOutput()

@@ -61,22 +61,28 @@ func (w *world) backup() *cobra.Command {
 		return nil
 	})
 	return o.command(w, c, func(ctx context.Context, g *transfer.Group, args []string) (any, []string, error) {
+		err := refuseRemovedHost(ctx, c, g.SentinelLogin, g.Sentinels, g.Name)
+		if err != nil {
+			return nil, nil, err
+		}
 		path := args[0]
 		if g.IsCluster() {
 			b, err := g.BackUpCluster(ctx, path, *keep, *maxPause)
+			g.IsIncomplete = g.IsIncomplete || len(b.MissingSlots) > 0
 			return b, clusterBackupReport(b), err
 		}
 		if c.Flags().Changed("max-pause") {
 			o.notice("Warning: --max-pause has no effect, because the backup of a single master pauses nothing.")
 		}
 		var b transfer.Backup
-		var err error
 		if path == "-" {
 			b, err = g.BackUp(ctx, c.OutOrStdout())
 			c.SetOut(c.ErrOrStderr()) // the report must not follow the snapshot
 		} else {
 			b, err = g.BackUpTo(ctx, path, *keep)
 		}
+		// With --server, the job is that server's copy, whatever it lacks.
+		g.IsIncomplete = g.IsIncomplete || (b.MayLack != "" && *server == "")
 		return b, backupReport(b), err
 	})
 }

@@ -53,6 +53,12 @@ func withStatus(err error) error {
 	return &failure{statusOfKind[typed.Kind], err}
 }
 
+// isPartial reports whether an operation has done only part of its job. Its result is then worth printing.
+func isPartial(err error) bool {
+	typed, isTyped := errors.AsType[*admin.Error](err)
+	return isTyped && typed.Kind == admin.Partial
+}
+
 // Status is the exit status for what a command has returned.
 //
 // Rule: O-63.

@@ -158,11 +158,11 @@ func (o *initOptions) run(c *cobra.Command, args []string) error {
 	if _, ok := errors.AsType[bootstrap.InputError](err); ok {
 		return &failure{statusUsage, err}
 	}
-	if err != nil {
+	if err != nil && !isPartial(err) {
 		return &failure{statusNotSo, err}
 	}
-	_, err = fmt.Fprint(c.OutOrStdout(), steps)
-	return err
+	_, printErr := fmt.Fprint(c.OutOrStdout(), steps)
+	return cmp.Or(printErr, withStatus(err))
 }
 
 // newGroup returns the options of a new group or cluster. A port that has its own option gets no offset.
@@ -189,9 +189,10 @@ func (o *initOptions) rebuild(c *cobra.Command, dir, name string) (string, error
 	if err != nil {
 		return "", err
 	}
-	sources, err := rollout.Fetch(c.Context(), dial, name, first, linePrinter(c))
-	if err != nil {
-		return "", err
+	sources, missed := rollout.Fetch(c.Context(), dial, name, first)
+	if sources == nil {
+		return "", missed
 	}
-	return bootstrap.Rebuild(dir, sources, time.Now())
+	steps, err := bootstrap.Rebuild(dir, sources, time.Now())
+	return steps, cmp.Or(err, missed)
 }

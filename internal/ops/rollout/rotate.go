@@ -69,7 +69,7 @@ func (r *run) delivered(name string) (files [][]byte) {
 	return files
 }
 
-// planRotation decides the steps for --rotate and --retire, and shows them.
+// planRotation decides the steps for --rotate, --retire and removals, and shows them.
 //
 // Rule: M-130.
 func (r *run) planRotation(context.Context) error {
@@ -102,14 +102,23 @@ func (r *run) planRotation(context.Context) error {
 	if err != nil {
 		return err
 	}
+	err = r.planLockout()
+	if err != nil {
+		return err
+	}
+	r.resumeRotations()
+	r.showRotation(r.rotation)
+	r.showRotation(r.lockout.again)
+	return nil
+}
+
+func (r *run) showRotation(p rotation) {
 	for _, step := range allSteps {
-		names := r.rotation.with(step)
+		names := p.with(step)
 		if len(names) > 0 {
 			r.Print(fmt.Sprintf("Then, on every host: %s of %s", step, secretList(names...)))
 		}
 	}
-	r.warnOfUnfinishedRotation()
-	return nil
 }
 
 func (r *run) rotateCommand(files ...string) string {
@@ -117,9 +126,17 @@ func (r *run) rotateCommand(files ...string) string {
 }
 
 func (r *run) checkRotation() error {
-	if len(r.rotation) == 0 {
-		return nil
+	for _, name := range r.rotation.files() {
+		err := r.canRotate(name)
+		if err != nil {
+			return err
+		}
 	}
+	return nil
+}
+
+// canRotate returns the reason why this run cannot change a password file.
+func (r *run) canRotate(name string) error {
 	if r.skipsHosts() {
 		return errors.New("passwords cannot be rotated or retired while a host is skipped, because it would keep the old ones and be locked out. " +
 			"Wait until that host is back, or remove it from the group with init --remove")
@@ -130,32 +147,28 @@ func (r *run) checkRotation() error {
 			return fmt.Errorf("%w. A rotation needs this release of gosentinel on every host", err)
 		}
 	}
-	for _, name := range r.rotation.files() {
-		err := r.dir.Files[r.dir.Servers()[0]].CheckRotation(name)
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return r.dir.Files[r.dir.Servers()[0]].CheckRotation(name)
 }
 
-// warnOfUnfinishedRotation names the old passwords that still work after this run.
-func (r *run) warnOfUnfinishedRotation() {
-	var unfinished []string
+// resumeRotations adds the steps that an interrupted run has left, and names the old passwords that still work after this run.
+func (r *run) resumeRotations() {
 	files := r.dir.PasswordFiles()
 	for _, name := range files.Names() {
 		_, isPlanned := r.rotation[name]
 		stage := hostplan.StageOf(files[name])
-		switch {
-		case isPlanned || stage == hostplan.Settled:
-		case stage == hostplan.Sent && !hostplan.IsInternal(name):
-			r.warn("the old password of " + secretList(name) + " still works. When no client uses it, run " + r.retireCommand(name))
-		default:
-			unfinished = append(unfinished, name)
+		if isPlanned || stage == hostplan.Settled {
+			continue
 		}
-	}
-	if unfinished != nil {
-		r.warn("a password rotation is unfinished. To continue it, run " + r.rotateCommand(unfinished...))
+		if stage == hostplan.Sent && !hostplan.IsInternal(name) {
+			r.warn("the old password of " + secretList(name) + " still works. When no client uses it, run " + r.retireCommand(name))
+			continue
+		}
+		err := r.canRotate(name)
+		if err != nil {
+			r.warn(fmt.Sprintf("the rotation of %s stays unfinished: %v", secretList(name), err))
+			continue
+		}
+		r.rotation[name] = hostplan.RemainingSteps(name, files[name], r.delivered(name))
 	}
 }
 
@@ -163,12 +176,14 @@ func (r *run) retireCommand(name string) string {
 	return r.dir.ApplyCommand("--retire " + secretList(name))
 }
 
-// rotatePasswords takes the steps of r.rotation. Every host must be a member, and must have the directory's files.
+func (r *run) rotatePasswords(ctx context.Context) error { return r.rotate(ctx, r.rotation) }
+
+// rotate takes the steps of a rotation. Every host must be a member, and must have the directory's files.
 // The directory gets a step only when all hosts use the previous one, so any run may deliver what it finds there.
 //
 // Rule: M-131.
-func (r *run) rotatePasswords(ctx context.Context) error {
-	if len(r.rotation) == 0 {
+func (r *run) rotate(ctx context.Context, p rotation) error {
+	if len(p) == 0 {
 		return nil
 	}
 	err := r.awaitPasswords(ctx)
@@ -176,12 +191,12 @@ func (r *run) rotatePasswords(ctx context.Context) error {
 		return err
 	}
 	for _, step := range allSteps {
-		names := r.rotation.with(step)
+		names := p.with(step)
 		if len(names) == 0 {
 			continue
 		}
 		r.Print(fmt.Sprintf("Rotating %s: %s", secretList(names...), step))
-		err = r.deliverStep(ctx, step, names)
+		err = r.redeliver(ctx, func() error { return r.dir.Rotate(step, names) })
 		if err != nil {
 			return fmt.Errorf("%s: %w", step, err)
 		}
@@ -189,12 +204,13 @@ func (r *run) rotatePasswords(ctx context.Context) error {
 	return nil
 }
 
-func (r *run) deliverStep(ctx context.Context, step hostplan.Step, names []string) error {
+// redeliver follows a completed delivery with a change of the directory that needs no restart.
+func (r *run) redeliver(ctx context.Context, change func() error) error {
 	err := r.beginDelivery()
 	if err != nil {
 		return err
 	}
-	err = r.dir.Rotate(step, names)
+	err = change()
 	if err != nil {
 		return err
 	}

@@ -95,8 +95,7 @@ func TestInterruptedRotation(t *testing.T) {
 				require.ErrorIs(t, s.apply("own", rotateInternal), ErrUnreachable)
 				if number%2 == 0 {
 					s.applies(next)
-					isUnfinished := len(strings.Fields(s.file("a", "peer.pass"))) > 1
-					require.Equal(t, isUnfinished, strings.Contains(fmt.Sprint(s.output), "rotation is unfinished"))
+					require.Len(t, strings.Fields(s.file("a", "peer.pass")), 1, "any run finishes the rotation")
 				}
 				require.NoError(t, s.apply(next, rotateInternal))
 				s.requireRotated(before)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"gosentinel/internal/ops/admin"
 	"gosentinel/internal/ops/bootstrap"
 	"gosentinel/internal/ops/hostplan"
 )
@@ -55,6 +56,9 @@ type run struct {
 	// recreated are the lost shards that this run starts empty.
 	recreated []string
 	rotation  rotation
+	lockout   lockout
+	// shortfalls describe what this run could not achieve, although it has continued.
+	shortfalls []string
 }
 
 type phase struct {
@@ -86,6 +90,7 @@ var delivery = []phase{
 	{"spread masters", (*run).spreadMasters},
 	{"verify", (*run).verify},
 	{"rotate passwords", (*run).rotatePasswords},
+	{"lock out hosts", (*run).lockOutHosts},
 }
 
 // Run brings the hosts of a group to the files in its directory.
@@ -124,6 +129,9 @@ func Run(ctx context.Context, dir *bootstrap.Directory, o Options) error {
 	}
 	for line := range strings.Lines(clientSteps) {
 		r.Print(strings.TrimSuffix(line, "\n"))
+	}
+	if r.shortfalls != nil {
+		return admin.Errorf(admin.Partial, "the hosts have the new files, but %s", strings.Join(r.shortfalls, "; and "))
 	}
 	return nil
 }

@@ -107,7 +107,7 @@ func TestInterruptionUndoesNothing(t *testing.T) {
 // Rule: M-62.
 func TestFetchNamesAHostWithoutSources(t *testing.T) {
 	s := newSite(t)
-	_, err := Fetch(t.Context(), s.dial, "m", "a", s.print)
+	_, err := Fetch(t.Context(), s.dial, "m", "a")
 	require.EqualError(t, err, "a has no group named m")
 }
 

@@ -62,7 +62,7 @@ func TestOlderBranch(t *testing.T) {
 	s.refuses("own", "would undo")
 
 	// The recommended copy has the change.
-	sources, err := Fetch(t.Context(), s.dial, "m", "a", s.print)
+	sources, err := Fetch(t.Context(), s.dial, "m", "a")
 	require.NoError(t, err)
 	s.must(bootstrap.Rebuild(s.path("new"), sources, time.Now()))
 	s.applies("new")
@@ -125,8 +125,8 @@ func TestRebuildAndReplaceTheCA(t *testing.T) {
 	require.NotContains(t, fmt.Sprintf("%s", s.hosts["a"].files), s.sh("cat own/private/ca.key"))
 
 	s.hosts["b"].isDown = true
-	sources, err := Fetch(t.Context(), s.dial, "m", "c", s.print)
-	require.NoError(t, err)
+	sources, err := Fetch(t.Context(), s.dial, "m", "c")
+	require.ErrorContains(t, err, "lacks some hosts' own files")
 	s.must(bootstrap.Rebuild(s.path("new"), sources, time.Now()))
 	s.applies("new", "b")
 	s.hosts["b"].isDown = false

@@ -19,6 +19,9 @@ type Evidence struct {
 
 	MasterFails   bool // the proxy cannot connect to the master, and gets no replies from it
 	MasterSighted bool // a connected Sentinel has had its reply within MaxSightingAge
+
+	LoginRejected bool // some Sentinel rejects the proxy's password
+	HasLease      bool
 }
 
 // MissesMajority reports whether the Sentinels that the proxy does not reach could grant a lease to another proxy.
@@ -34,7 +37,11 @@ func (e Evidence) reason() string {
 	if !e.MissesMajority() {
 		return ""
 	}
-	// So does an outage of the Sentinels, during which most of the servers' hosts still respond.
+	// A wrong password would fail at every Sentinel. On a removed host, the local one still accepts it.
+	if e.LoginRejected && e.ConnectedSentinels > 0 && !e.HasLease {
+		return "other Sentinels reject its password, as after the removal of its host from the group"
+	}
+	// An outage of the Sentinels affects all proxies alike too. During it, most of the servers' hosts still respond.
 	if e.UnreachableServers == 0 || 2*e.UnreachableServers < e.Servers {
 		return ""
 	}

@@ -15,16 +15,20 @@ func TestOnlyAPartitionIsolates(t *testing.T) {
 		isolated bool
 	}{
 		{"nothing is known yet", Evidence{}, false},
-		{"healthy", Evidence{3, 3, 3, 0, false, true}, false},
-		{"the master's host is dead", Evidence{3, 2, 3, 1, true, false}, false},
-		{"all servers are gone", Evidence{3, 3, 3, 3, true, false}, false},
-		{"all Sentinels are gone", Evidence{3, 0, 3, 0, false, false}, false},
-		{"a host and another Sentinel are gone", Evidence{3, 1, 3, 1, false, true}, false},
-		{"an even split", Evidence{4, 2, 4, 2, false, true}, false},
-		{"no path to the master", Evidence{3, 2, 3, 1, true, true}, true},
-		{"alone with the master", Evidence{3, 1, 3, 2, false, true}, true},
-		{"alone with one of two servers", Evidence{3, 1, 2, 1, true, false}, true},
-		{"two of five hosts", Evidence{5, 2, 5, 3, false, true}, true},
+		{"healthy", Evidence{3, 3, 3, 0, false, true, false, false}, false},
+		{"the master's host is dead", Evidence{3, 2, 3, 1, true, false, false, false}, false},
+		{"all servers are gone", Evidence{3, 3, 3, 3, true, false, false, false}, false},
+		{"all Sentinels are gone", Evidence{3, 0, 3, 0, false, false, false, false}, false},
+		{"a host and another Sentinel are gone", Evidence{3, 1, 3, 1, false, true, false, false}, false},
+		{"an even split", Evidence{4, 2, 4, 2, false, true, false, false}, false},
+		{"no path to the master", Evidence{3, 2, 3, 1, true, true, false, false}, true},
+		{"alone with the master", Evidence{3, 1, 3, 2, false, true, false, false}, true},
+		{"alone with one of two servers", Evidence{3, 1, 2, 1, true, false, false, false}, true},
+		{"its host has been removed", Evidence{3, 1, 3, 0, false, true, true, false}, true},
+		{"one Sentinel rejects its password", Evidence{3, 2, 3, 0, false, true, true, false}, false},
+		{"all Sentinels reject its password", Evidence{3, 0, 3, 0, false, false, true, false}, false},
+		{"it is rejected, but still serves", Evidence{3, 1, 3, 0, false, true, true, true}, false},
+		{"two of five hosts", Evidence{5, 2, 5, 3, false, true, false, false}, true},
 	} {
 		var d Detector
 		require.Empty(t, d.Observe(0, c.evidence, 0), c.name)

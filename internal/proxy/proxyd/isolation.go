@@ -77,6 +77,7 @@ func (l *loop) checkIsolation(ctx context.Context) {
 	evidence.MasterFails = w.last.masterFails && w.last.master == group.master
 	sightings := 0
 	for _, s := range l.sentinels {
+		evidence.LoginRejected = evidence.LoginRejected || s.rejectsLogin
 		if !s.connected() {
 			continue
 		}
@@ -86,6 +87,7 @@ func (l *loop) checkIsolation(ctx context.Context) {
 		}
 	}
 	evidence.MasterSighted = sightings > 0
+	evidence.HasLease = l.shown.Sends && l.shown.Until > engine.Now()
 
 	verdict := isolationVerdict{reason: w.detector.Observe(engine.Now(), evidence, l.set.Hold)}
 	verdict.readOnly = verdict.reason != "" && evidence.MasterFails && len(l.readers) == 0

@@ -36,6 +36,8 @@ type sentinel struct {
 	twin    *sentinel
 	asked   []asked // what it has to answer, the oldest first
 	refuses bool    // it has answered something with an error, on this connection
+	// rejectsLogin says that its last reply to HELLO was WRONGPASS.
+	rejectsLogin bool
 	// An original promises nothing: it is looked at.
 	original bool
 	own      string       // where it had the master when it last told
