@@ -338,7 +338,10 @@ func TestCheckoutOfAnEarlierReleaseWithCRLF(t *testing.T) {
 	d := derive(t, root)
 	defer d.Close()
 	require.Equal(t, upgradedTree(t, "../../../testdata/releases/b5fb9af5/group")["b.test/server.conf"], string(d.Files["b.test"]["server.conf"]))
-	require.Regexp(t, "app.pass has a leading or trailing space.*ca.key are readable", fmt.Sprint(d.Warnings()))
+	require.Regexp(t, "app.pass has a leading or trailing space", fmt.Sprint(d.Warnings()))
+	key, err := os.Stat(filepath.Join(root, "private/ca.key"))
+	require.NoError(t, err)
+	require.EqualValues(t, 0o600, key.Mode().Perm())
 }
 
 // Rule: M-66.

@@ -11,7 +11,7 @@ import (
 	"gosentinel/internal/ops/hostplan"
 )
 
-// Warnings describes secrets that are exposed, probably mistyped or due to expire.
+// Warnings makes the secrets private, and describes those that are still exposed, probably mistyped or due to expire.
 //
 // Rule: M-62.
 func (d *Directory) Warnings() (warnings []string) {
@@ -30,8 +30,7 @@ func (d *Directory) Warnings() (warnings []string) {
 	for _, pattern := range []string{"private/*.key", "*/*.pass", "*/tls.key", "clients/*url", "renewed/*/*/tls.key"} {
 		names, _ := fs.Glob(d.disk.FS(), pattern) // the patterns are valid
 		for _, name := range names {
-			info, err := d.disk.Stat(name)
-			if err == nil && info.Mode()&0o044 != 0 {
+			if !d.protect(name) {
 				readable = append(readable, filepath.Join(d.root, name))
 			}
 			if slices.Contains(inGit, name) {
@@ -40,12 +39,22 @@ func (d *Directory) Warnings() (warnings []string) {
 		}
 	}
 	if readable != nil {
-		warnings = append(warnings, fmt.Sprintf("secrets such as %s are readable by other users; run chmod -R go= %s", readable[0], localPath(d.root)))
+		warnings = append(warnings, fmt.Sprintf("secrets such as %s are readable by other users; as their owner, run chmod -R go= %s", readable[0], localPath(d.root)))
 	}
 	if tracked != nil {
 		warnings = append(warnings, fmt.Sprintf("git tracks secrets such as %s; back up the directory, and run git rm -r --cached %s && git add %[2]s", tracked[0], localPath(d.root)))
 	}
 	return warnings
+}
+
+// protect makes a secret unreadable to other users, and reports whether it has succeeded. Only the file's owner can.
+func (d *Directory) protect(name string) bool {
+	info, err := d.disk.Stat(name)
+	if err != nil || info.Mode()&0o044 == 0 {
+		return true
+	}
+	err = d.disk.Chmod(name, info.Mode()&0o700)
+	return err == nil
 }
 
 func hasOuterSpace(file []byte) bool {
