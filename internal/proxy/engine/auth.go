@@ -182,8 +182,8 @@ func (s *session) helloReply(reply []byte) []byte {
 }
 
 // user returns the name under which the client has logged in.
-func (s *session) user() string {
-	if words := resp.FirstWords([]byte(s.login), 3); len(words) == 3 {
+func (id identity) user() string {
+	if words := resp.FirstWords([]byte(id.login), 3); len(words) == 3 {
 		return string(words[1])
 	}
 	return "default"

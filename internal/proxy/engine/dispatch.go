@@ -124,6 +124,13 @@ func (s *session) sendTo(u *upstream, r *request, awaited *conn) bool {
 		s.park()
 		return false
 	}
+	switch s.protection(c) {
+	case ProtectionUnknown:
+		return s.wait(r, u)
+	case Protected:
+		r.complete(replyProtected)
+		return true
+	}
 	switch s.admitted(c) {
 	case undecided:
 		s.park()

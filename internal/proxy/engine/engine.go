@@ -42,6 +42,10 @@ type Options struct {
 	// Confirm calls done once the masters have been polled again and any change has been passed to
 	// Update. It is required if Sharded is set.
 	Confirm func(done func())
+	// IsRemote reports whether a server's protected mode applies to a client. nil means to none.
+	IsRemote func(client *sockets.Socket) bool
+	// Protection returns the state of a server on loopback, without blocking. It is required with IsRemote.
+	Protection func(server netip.AddrPort) Protection
 }
 
 // Limits are the settings that can change while the Engine runs.

@@ -78,6 +78,8 @@ type session struct {
 	wasReset bool
 	// moved says that the layout has changed since the client connected.
 	moved bool
+	// isRemote says that a server's protected mode applies to the client.
+	isRemote bool
 
 	replyOff, skipNext bool // CLIENT REPLY
 	silent             bool // the client wants no reply to the command being served
@@ -106,6 +108,8 @@ func (w *worker) addClient(at Endpoint, sock sockets.Socket, id int64) *session 
 		w.engine.clients[at].Add(-1)
 		return nil
 	}
+	isRemote := w.engine.options.IsRemote
+	s.isRemote = isRemote != nil && isRemote(&s.sock)
 	w.loop.Reschedule(s)
 	return s
 }

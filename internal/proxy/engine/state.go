@@ -197,6 +197,13 @@ func (s *session) stateConn(u *upstream) *conn {
 	if c == nil || !c.configure(false) {
 		return nil
 	}
+	switch s.protection(c) {
+	case ProtectionUnknown:
+		return nil
+	case Protected:
+		c.reject(&rejection{reply: replyProtected})
+		return nil
+	}
 	switch s.admitted(c) {
 	case denied:
 		c.reject(&rejection{reply: replyNoAuth})

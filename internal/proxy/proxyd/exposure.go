@@ -5,17 +5,18 @@ import (
 	"log/slog"
 	"net/netip"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
+
+	"gosentinel/internal/proxy/engine"
 )
 
 // exposureRecheck is how long a server's need for a password is assumed not to change.
 const exposureRecheck = 10 * time.Second
 
-// exposure detects that the proxy opens a server without a password to the network. Protected mode
-// and `bind 127.0.0.1` keep remote clients away from such a server, but not the clients of a proxy
-// that connects to it over loopback.
+// exposure detects that the proxy opens a server without a password to the network. With protected
+// mode off, `bind 127.0.0.1` keeps remote clients away from such a server, but not the clients of a
+// proxy that connects to it over loopback.
 //
 // Rule: P-94.
 type exposure struct {
@@ -109,30 +110,18 @@ func loopbackServers(ctx context.Context, t *tracking) (local []netip.AddrPort) 
 	return local
 }
 
-// findOpen returns the first server that needs no password, or "". The result is not certain if
+// findOpen returns the first server that admits every client, or "". The result is not certain if
 // there are servers and none of them responded.
 func (e *exposure) findOpen(ctx context.Context, servers []netip.AddrPort) (server string, certain bool) {
 	certain = len(servers) == 0
 	for _, addr := range servers {
-		reply := e.ping(ctx, addr)
-		if reply == "PONG" {
+		state, isOpen := e.keys.queryProtection(ctx, addr)
+		if isOpen {
 			return addr.String(), true
 		}
-		certain = certain || strings.HasPrefix(reply, "NOAUTH") || strings.HasPrefix(reply, "NOPERM")
+		certain = certain || state != engine.ProtectionUnknown
 	}
 	return "", certain
-}
-
-// ping returns the reply that a client without a login would get, or "" if the connection fails.
-func (e *exposure) ping(ctx context.Context, addr netip.AddrPort) string {
-	conn, err := e.keys.dial(ctx, addr.String(), e.keys.forClients(addr), nodeTimeout)
-	if err != nil {
-		return ""
-	}
-	defer conn.Close()
-	c := &asker{conn: conn, patience: nodeTimeout}
-	reply, _ := c.do("PING") // an error reply is a result too
-	return reply.Str
 }
 
 func (e *exposure) record(server, listener string) {
@@ -145,7 +134,7 @@ func (e *exposure) record(server, listener string) {
 		e.log.Info("the proxy no longer exposes a server without a password")
 		return
 	}
-	e.log.Warn("the proxy exposes a server without a password to the network: it connects over loopback, so the server's "+
-		"protected mode does not apply to its clients; require a password on the server, or make the proxy listen on loopback",
+	e.log.Warn("the proxy exposes a server without a password to the network: the server has protected mode turned off; "+
+		"require a password on the server, or make the proxy listen on loopback",
 		"server", server, "listener", listener)
 }

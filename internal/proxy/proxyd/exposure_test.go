@@ -8,14 +8,16 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/wire/resp"
 )
 
-// serverReplying starts a server that gives one reply to each connection's PING.
-func serverReplying(t *testing.T, reply string) netip.AddrPort {
+// serverReplying starts a server that gives each connection the replies to PING and to CONFIG GET.
+func serverReplying(t *testing.T, reply string, setting ...string) netip.AddrPort {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { listener.Close() })
@@ -27,10 +29,37 @@ func serverReplying(t *testing.T, reply string) netip.AddrPort {
 			}
 			_, _ = io.ReadFull(conn, resp.AppendCommand(nil, "PING")) // the client sees any failure
 			_, _ = io.WriteString(conn, reply)
+			for _, text := range setting {
+				_, _ = io.ReadFull(conn, resp.AppendCommand(nil, "CONFIG", "GET", "protected-mode"))
+				_, _ = io.WriteString(conn, text)
+			}
 			conn.Close()
 		}
 	}()
 	return netip.MustParseAddrPort(listener.Addr().String())
+}
+
+func protectedMode(value string) string {
+	return string(resp.AppendCommand(nil, "protected-mode", value))
+}
+
+// Rule: P-94.
+func TestProtectionFollowsTheServer(t *testing.T) {
+	k := &keys{}
+	k.now.Store(&configs{})
+	cache := &protections{keys: k}
+	for server, want := range map[netip.AddrPort]engine.Protection{
+		serverReplying(t, "+PONG\r\n", protectedMode("yes")):       engine.Protected,
+		serverReplying(t, "-LOADING x\r\n", protectedMode("yes")):  engine.Protected,
+		serverReplying(t, "+PONG\r\n", "-ERR unknown command\r\n"): engine.Protected,
+		serverReplying(t, "+PONG\r\n", protectedMode("no")):        engine.Unprotected,
+		serverReplying(t, "-NOAUTH x\r\n"):                         engine.Unprotected,
+		serverReplying(t, "-BUSY x\r\n"):                           engine.ProtectionUnknown,
+	} {
+		state, _ := k.queryProtection(t.Context(), server)
+		require.Equal(t, want, state)
+		require.Eventually(t, func() bool { return cache.of(server) == want }, time.Minute, time.Millisecond)
+	}
 }
 
 // Rule: P-94.
@@ -43,7 +72,7 @@ func TestExposure(t *testing.T) {
 	k := &keys{}
 	k.now.Store(&configs{})
 	e := newExposure(k, slog.New(slog.NewTextHandler(&logged, nil)))
-	open, locked, loading := serverReplying(t, "+PONG\r\n"), serverReplying(t, "-NOAUTH x\r\n"), serverReplying(t, "-LOADING x\r\n")
+	open, locked, loading := serverReplying(t, "+PONG\r\n", protectedMode("no")), serverReplying(t, "-NOAUTH x\r\n"), serverReplying(t, "-LOADING x\r\n")
 	server, certain := e.findOpen(t.Context(), []netip.AddrPort{locked})
 	require.True(t, server == "" && certain)
 	_, certain = e.findOpen(t.Context(), []netip.AddrPort{loading})

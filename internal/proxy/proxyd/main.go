@@ -234,6 +234,7 @@ func (s *server) startEngine(set *Settings) (err error) {
 	o := engine.Options{
 		Name: set.Master, Workers: set.Threads, Sharded: set.Sharded() && set.Shard == "", SplitMSet: set.SplitMSet,
 		Log: s.log, Dial: s.keys.dialMaster,
+		IsRemote: s.keys.isRemote, Protection: (&protections{keys: s.keys}).of,
 	}
 	hold := set.Hold
 	s.readOnly = set.hasReadOnlyEndpoint()

@@ -34,6 +34,19 @@ func (s *Socket) IsUnix() bool {
 	return isUnix
 }
 
+// IsLocal reports whether the other end is a Unix socket or has a loopback address.
+func (s *Socket) IsLocal() bool {
+	address, _ := unix.Getpeername(s.fd)
+	if _, isUnix := address.(*unix.SockaddrUnix); isUnix {
+		return true
+	}
+	peer, err := netip.ParseAddrPort(format(address))
+	return err == nil && peer.Addr().IsLoopback()
+}
+
+// IsEncrypted reports whether s uses TLS.
+func (s *Socket) IsEncrypted() bool { return s.secure != nil }
+
 func format(address unix.Sockaddr) string {
 	switch a := address.(type) {
 	case *unix.SockaddrInet4:
