@@ -177,7 +177,12 @@ func (i *Importer) followSource(ctx context.Context, ca *x509.Certificate, local
 	if err != nil {
 		return err
 	}
-	settings, err := i.loginSettings(ctx, i.options, ca, local)
+	source := i.options
+	source.Login, err = i.createSourceUser(ctx)
+	if err != nil {
+		return err
+	}
+	settings, err := i.loginSettings(ctx, source, ca, local)
 	if err != nil {
 		return err
 	}
@@ -431,6 +436,7 @@ func (i *Importer) end(ctx context.Context, opened func(context.Context)) error 
 	if i.wasOpened() {
 		promote, reopen = i.resumeFailover, i.awaitServing
 	}
+	users := i.sourceUsers(ctx)
 	// The master must not reconnect to the source under its own address, so it is promoted first.
 	err := inOrder(
 		func() error { return promote(ctx) },
@@ -442,6 +448,7 @@ func (i *Importer) end(ctx context.Context, opened func(context.Context)) error 
 	}
 	i.continueMaintenance(ctx, i.marks.shared().MaintenanceEnd)
 	opened(ctx)
+	i.deleteSourceUsers(ctx, users)
 	i.removeLoginFiles(ctx)
 	for _, s := range i.servers {
 		err = errors.Join(err, s.do(ctx, "ACL", "DELUSER", markUser))

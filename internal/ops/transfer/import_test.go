@@ -105,6 +105,44 @@ func TestImportDoesNotFinishWithOtherData(t *testing.T) {
 	l.refusesImport("another history", source, finish)
 }
 
+// Rule: M-43.
+func TestImportKeepsItsCopyWhenTheSourceRestartsEmpty(t *testing.T) {
+	l := newGroup(t, 0)
+	old := l.start("old", `save ""`, "repl-diskless-sync-delay 0")
+	old.do("SET", "a", "1")
+	source := Source{Address: old.Addr()}
+	l.imports(source, start)
+	old.Kill()
+	require.NoError(t, old.Up())
+	l.until(func() bool {
+		return len(old.do("ACL", "LOG").Elems) > 0 || l.master().info()["master_replid"] == old.info()["master_replid"]
+	})
+	require.Equal(t, []string{"a"}, l.master().keys())
+	l.refusesImport("the source has restarted", source, finish)
+	l.refusesImport("the source has restarted", source, start)
+	l.imports(source, abort)
+	require.Equal(t, []string{"a"}, l.master().keys())
+
+	source.Replace = true
+	old.do("SET", "b", "1")
+	l.imports(source, start)
+	l.imports(source, finish)
+	require.Equal(t, []string{"b"}, l.master().keys())
+	require.Len(t, old.do("ACL", "USERS").Elems, 1, "the import's user remains")
+}
+
+// Rule: M-43.
+func TestImportFromASourceThatRefusesNewUsers(t *testing.T) {
+	l := newGroup(t, 0)
+	old := l.start("old", "user default on nopass ~* &* +@all -acl", "repl-diskless-sync-delay 0")
+	old.do("SET", "a", "1")
+	source := Source{Address: old.Addr()}
+	l.imports(source, start)
+	require.Contains(t, l.output(), "refuses ACL SETUSER")
+	l.imports(source, finish)
+	require.Equal(t, []string{"a"}, l.master().keys())
+}
+
 // Rule: M-43, M-44.
 func TestImportKeepsAGroupThatHasBeenOpened(t *testing.T) {
 	l := newGroup(t, 0)
