@@ -355,6 +355,19 @@ func (c *Core) showMaintenance(id ReqID, m *master) {
 	t.str("effective", yesNo(c.maintenanceEffective(m)))
 	t.num("acknowledged", int64(acknowledged))
 	t.str("unacknowledged", strings.Join(missing, ". "))
+	if c.restartErasesData(m) {
+		t.str("restart-erases-data", "yes")
+	}
 	t.endRow()
 	c.reply(id, t.maps()[0])
+}
+
+// restartErasesData reports whether the master would return empty from a restart during maintenance,
+// and its replicas would copy it. A supervised server restarts as a replica instead.
+//
+// Rule: G-80.
+func (c *Core) restartErasesData(m *master) bool {
+	history := &m.copies.history
+	isVolatile := slices.Contains(history.Volatile, c.replicaName(m.addr))
+	return isVolatile && history.Keys > 0 && len(m.replicas) > 0 && !m.process.supervised
 }

@@ -32,11 +32,12 @@ func (w *world) maintenanceOn() *cobra.Command {
 		Long: "Suspends automatic failover on every Sentinel until the time is up or you run\n" +
 			"'maintenance off'. Repeating the command restarts the period. Redis Sentinel\n" +
 			"ignores maintenance mode, so the command is refused if Redis Sentinels could\n" +
-			"fail over without the other Sentinels.",
+			"fail over without the other Sentinels. It is also refused for a master without\n" +
+			"persistence, whose replicas would lose their data if it restarted.",
 		Example: "  gosentinel maintenance on mymaster\n  gosentinel maintenance on --all --for 2h",
 	}
 	c.Flags().DurationVar(&o.Period, "for", 30*time.Minute, "end maintenance after this `duration`, at most 24h")
-	c.Flags().BoolVar(&o.Force, "force", false, "continue even if Redis Sentinels could still fail over")
+	c.Flags().BoolVar(&o.Force, "force", false, "continue even if Redis Sentinels could still fail over, or the master has no persistence")
 	c.Args = cobra.MatchAll(nameOrAll(c), func(*cobra.Command, []string) error {
 		if o.Period < time.Second || o.Period > maxMaintenance {
 			return fmt.Errorf("--for must be between 1s and 24h, not %s", admin.ShortDuration(o.Period))

@@ -22,6 +22,8 @@ type State struct {
 	On          bool   `json:"maintenance"`
 	RemainingMS int64  `json:"remaining_ms"`
 	Effective   bool   `json:"effective"` // the Sentinels outside maintenance are too few to fail over
+
+	restartErasesData bool
 }
 
 // Status is the maintenance mode of a group.
@@ -71,6 +73,7 @@ func readStates(ctx context.Context, client *admin.Client, m *admin.Member) ([]S
 		}
 		f := survey.FieldsOf(answer.Value)
 		states[i].On, states[i].RemainingMS, states[i].Effective = f["maintenance"] == "yes", f.Number("remaining-ms"), f["effective"] == "yes"
+		states[i].restartErasesData = f["restart-erases-data"] == "yes"
 	}
 	return states, nil
 }
@@ -79,7 +82,7 @@ func readStates(ctx context.Context, client *admin.Client, m *admin.Member) ([]S
 type Change struct {
 	Names  []string      // one master or cluster; none means all
 	Period time.Duration // 0 ends maintenance
-	Force  bool          // continue even if Redis Sentinels could still fail over
+	Force  bool          // continue even if Redis Sentinels could still fail over, or a restart would erase the data
 	// FormatTime formats the end of the period for the report.
 	FormatTime func(time.Time) string
 }
@@ -107,17 +110,37 @@ func Set(ctx context.Context, client *admin.Client, c Change) (*admin.Report, er
 		return nil, admin.Refuse("%s has no master or shard to put in or out of maintenance", client.First)
 	}
 	// The Sentinels forward the change, so all are read before the first one is changed.
-	wasOn := admin.Concurrently(g, func(m *admin.Member) bool {
+	before := admin.Concurrently(g, func(m *admin.Member) []State {
 		states, _ := readStates(ctx, client, m)
-		return slices.ContainsFunc(states, func(x State) bool { return x.On })
+		return states
 	})
+	err = c.checkPersistence(slices.Concat(before...))
+	if err != nil {
+		return nil, err
+	}
 	results := make([]admin.Result, len(g))
 	for i, m := range g {
-		if results[i], err = o.apply(ctx, m, wasOn[i]); err != nil {
+		wasOn := slices.ContainsFunc(before[i], func(x State) bool { return x.On })
+		if results[i], err = o.apply(ctx, m, wasOn); err != nil {
 			return nil, err
 		}
 	}
 	return admin.NewReport(results, o.effect(ctx, g), o.UncertainNote(g)), nil
+}
+
+// checkPersistence refuses to suspend the only protection of a master without persistence.
+// A period that has already begun can be extended.
+func (c Change) checkPersistence(states []State) error {
+	if c.Period == 0 || c.Force {
+		return nil
+	}
+	for _, x := range states {
+		if x.restartErasesData && !x.On {
+			return admin.Refuse("the master of %s has no persistence: if it restarted during maintenance, its replicas would copy its empty data set. "+
+				"To restart it, run 'gosentinel failover' first, without maintenance. Add --force if it will keep running, or if the data may be lost", x.Name)
+		}
+	}
+	return nil
 }
 
 // apply brings one Sentinel to the requested state. An error ends the whole command.

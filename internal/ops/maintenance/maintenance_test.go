@@ -82,3 +82,24 @@ func TestReadListsUnreadSentinels(t *testing.T) {
 	require.Equal(t, []State{{Name: "m", Sentinel: "10.0.0.11:26379", Supported: true, On: true, RemainingMS: 600000}, {Name: "m", Sentinel: "10.0.0.13:26379"}}, status.States)
 	require.Len(t, status.Unread, 1)
 }
+
+// Rule: O-112.
+func TestSetRefusesAMasterWithoutPersistence(t *testing.T) {
+	volatile := fake.Pairs("maintenance=no restart-erases-data=yes")
+	run := func(before resp.Value, c Change) (commands int, err error) {
+		g := fake.Start(t, 3, fake.Replies{set: resp.OK, state: off}, fake.Replies{"1: " + state: before})
+		c.Names, c.FormatTime = []string{"m"}, time.Time.String
+		_, err = Set(t.Context(), g.Client(t), c)
+		return len(g.Changes()), err
+	}
+	commands, err := run(volatile, Change{Period: time.Minute})
+	fake.RequireError(t, err, admin.Failed, "has no persistence")
+	require.Zero(t, commands)
+
+	_, err = run(volatile, Change{Period: time.Minute, Force: true})
+	require.NoError(t, err)
+	_, err = run(volatile, Change{})
+	require.NoError(t, err)
+	_, err = run(fake.Pairs("maintenance=yes restart-erases-data=yes"), Change{Period: time.Minute})
+	require.NoError(t, err)
+}
