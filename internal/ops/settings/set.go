@@ -167,7 +167,7 @@ func (o *change) validate(m *memberSettings) error {
 				quorum, m.Address, plural.Count(sentinels, "Sentinel"))
 		}
 	}
-	return nil
+	return o.checkWait(m, scope == conf.OfClusters)
 }
 
 // warnIfManaged warns if a Sentinel belongs to a group from init or the chart.
