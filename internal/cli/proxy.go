@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gosentinel/internal/proxy/proxyd"
+	"gosentinel/internal/sys/children"
 )
 
 // proxyCommand runs the proxy as a standalone process.
@@ -43,6 +44,7 @@ func proxyCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			children.ReapIfInit()
 			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGINT, syscall.SIGTERM)
 			defer stop()
 			log := slog.New(slog.NewTextHandler(cmd.OutOrStdout(), nil))

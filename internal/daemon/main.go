@@ -19,6 +19,7 @@ import (
 	"gosentinel/internal/daemon/launcher"
 	"gosentinel/internal/daemon/logging"
 	"gosentinel/internal/daemon/process"
+	"gosentinel/internal/sys/children"
 	"gosentinel/internal/sys/safefile"
 	"gosentinel/internal/sys/strerror"
 )
@@ -51,6 +52,7 @@ func Main(args []string, std Streams) int {
 	}
 	logging.UseTimeZone()
 	signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE)
+	children.ReapIfInit()
 	s := newStartup(args, std)
 	s.title = title
 	status := s.main()

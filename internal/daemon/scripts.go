@@ -2,9 +2,11 @@ package daemon
 
 import (
 	"os"
+	"os/exec"
 	"sync"
 	"syscall"
 
+	"gosentinel/internal/sys/children"
 	"gosentinel/sentinel"
 )
 
@@ -43,20 +45,19 @@ func (s *scripts) run(job sentinel.JobID, argv []string) {
 func (s *scripts) supervise(job sentinel.JobID, argv []string) {
 	// No search in PATH and no shell: a name without a slash is a file of the
 	// working directory.
-	process, err := os.StartProcess(argv[0], argv, &os.ProcAttr{
-		Files: []*os.File{os.Stdin, os.Stdout, os.Stderr},
-	})
+	cmd := &exec.Cmd{Path: argv[0], Args: argv, Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr}
+	err := children.Start(cmd)
 	if err != nil {
 		s.forget(job)
 		s.report(sentinel.ScriptUp{Job: job})
 		return
 	}
-	s.started(job, process)
-	s.report(sentinel.ScriptUp{Job: job, PID: process.Pid})
-	state, err := process.Wait()
+	s.started(job, cmd.Process)
+	s.report(sentinel.ScriptUp{Job: job, PID: cmd.Process.Pid})
+	_ = children.Wait(cmd) // ProcessState has the outcome
 	s.forget(job)
 	done := sentinel.ScriptDone{Job: job, Code: -1}
-	if err == nil {
+	if state := cmd.ProcessState; state != nil {
 		done.Code = state.ExitCode()
 		if status, ok := state.Sys().(syscall.WaitStatus); ok && status.Signaled() {
 			done.Code, done.Signal = 0, int(status.Signal())

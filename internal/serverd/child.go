@@ -2,7 +2,6 @@ package serverd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -13,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"gosentinel/internal/sys/children"
 	"gosentinel/internal/sys/platform"
 )
 
@@ -47,15 +47,16 @@ func startChild(program string, args []string, config string, log io.Writer) (*c
 	// In its own process group, the server does not get a terminal's Ctrl-C before the master has moved.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	platform.SignalOnParentDeath(cmd.SysProcAttr, syscall.SIGKILL)
-	platform.AdoptOrphans()
+	cmd.WaitDelay = outputGrace
+	children.AdoptOrphans()
 	started := make(chan error)
 	exited := make(chan int, 1)
 	go func() {
 		runtime.LockOSThread() // the kernel kills the child when this thread ends
-		err := cmd.Start()
+		err := children.Start(cmd)
 		started <- err
 		if err == nil {
-			status := reap(cmd.Process.Pid)
+			status := awaitExit(cmd)
 			pause(copied, outputGrace)
 			exited <- status
 		}
@@ -78,22 +79,17 @@ func forwardOutput(output *os.File, log io.Writer) {
 	}
 }
 
-// reap collects every child that ends, as PID 1 must, and returns the server's status.
-func reap(server int) int {
-	for {
-		var status syscall.WaitStatus
-		pid, err := syscall.Wait4(-1, &status, 0, nil)
-		if err != nil && !errors.Is(err, syscall.EINTR) {
-			return 1
-		}
-		if pid != server {
-			continue
-		}
-		// A background save of a crashed server must not replace a file of the next one.
-		_ = syscall.Kill(-server, syscall.SIGKILL)
-		if status.Signaled() {
-			return 128 + int(status.Signal())
-		}
-		return status.ExitStatus()
+// awaitExit returns the server's exit status.
+func awaitExit(server *exec.Cmd) int {
+	_ = children.Wait(server) // ProcessState has the outcome
+	// A background save of a crashed server must not replace a file of the next one.
+	_ = syscall.Kill(-server.Process.Pid, syscall.SIGKILL)
+	if server.ProcessState == nil {
+		return 1
 	}
+	status := server.ProcessState.Sys().(syscall.WaitStatus)
+	if status.Signaled() {
+		return 128 + int(status.Signal())
+	}
+	return status.ExitStatus()
 }

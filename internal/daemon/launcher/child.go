@@ -21,6 +21,7 @@ import (
 	"gosentinel/internal/daemon/logging"
 	"gosentinel/internal/daemon/process"
 	"gosentinel/internal/proxy/proxyd"
+	"gosentinel/internal/sys/children"
 	"gosentinel/internal/sys/filewatch"
 	"gosentinel/internal/sys/platform"
 )
@@ -170,12 +171,12 @@ func (k *proxy) serve(ctx context.Context, doors []*os.File, log *slog.Logger) s
 	cmd.ExtraFiles = append([]*os.File{theirs}, doors...)
 	cmd.Cancel = ours.Close
 	cmd.WaitDelay = max(k.set.Drain, proxyDrain) + proxyKill
-	if err := cmd.Start(); err != nil {
+	if err := children.Start(cmd); err != nil {
 		return err.Error()
 	}
 	k.child.Store(ours)
 	log.Info(out.prefix + "process " + strconv.Itoa(cmd.Process.Pid) + " serves " + strings.Join(slices.Concat(k.listen, k.set.TLS.Listen), " "))
-	if err := cmd.Wait(); cmd.ProcessState == nil {
+	if err := children.Wait(cmd); cmd.ProcessState == nil {
 		return err.Error()
 	}
 	return cmd.ProcessState.String()

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"gosentinel/internal/sys/children"
 	"gosentinel/internal/sys/platform"
 )
 
@@ -54,7 +55,7 @@ func (s Server) Start(ctx context.Context) (running context.Context, stop func()
 	exited := make(chan struct{})
 	go func() {
 		runtime.LockOSThread() // the kernel kills the server when this thread ends
-		err := cmd.Run()
+		err := children.Run(cmd)
 		directive, reason := cause(log.String(), err)
 		end(&ExitError{Failure: s.Failure, Directive: directive, Reason: reason})
 		close(exited)
@@ -69,7 +70,7 @@ func (s Server) Start(ctx context.Context) (running context.Context, stop func()
 func (s Server) Check(ctx context.Context, checker, path string) (output string, err error) {
 	var log Log
 	s.Name = checker
-	err = s.command(ctx, &log, path).Run()
+	err = children.Run(s.command(ctx, &log, path))
 	return log.String(), err
 }
 

@@ -23,9 +23,6 @@ var executable, _ = os.Executable()
 // unknown. After a package upgrade, the path refers to the new version.
 func Executable() string { return executable }
 
-// AdoptOrphans does nothing on this system: init reaps orphaned descendants.
-func AdoptOrphans() {}
-
 // StopSelf sends SIGSTOP to this process.
 func StopSelf() { _ = unix.Kill(os.Getpid(), unix.SIGSTOP) }
 
