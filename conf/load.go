@@ -42,6 +42,8 @@ type Config struct {
 	Saved SavedState
 
 	lines []string // stripped, including those of includes and options; see NewReload
+
+	redundantDefaultUser bool // the main file's `user default` line only repeats requirepass
 }
 
 // Default is the configuration of an empty file, before any host is asked: Dir
@@ -84,11 +86,11 @@ type loader struct {
 	cfg    *Config
 	vals   []value // as table
 
-	sentinel     []sentinelLine
-	hasDefault   bool            // a `user default` line was read
-	defaultRules []string        // its rules
-	renamed      map[string]bool // by rename-command: true = a new name, false = a name gone
-	ignored      []string        // directives whose warning was given
+	sentinel           []sentinelLine
+	defaultLine        []string        // the words of the last `user default` line
+	outsideDefaultLine []string        // the same, of included files and the command line
+	renamed            map[string]bool // by rename-command: true = a new name, false = a name gone
+	ignored            []string        // directives whose warning was given
 
 	unknowns    int // lines with an unknown directive
 	optionsFrom int // the line of the main text at which command-line options begin
@@ -150,7 +152,7 @@ func (l *loader) load(in Input) error {
 	}
 	dir := &l.vals[index["dir"]]
 	dir.text = l.host.Getwd()
-	l.warnShadowedPassword()
+	l.settleRequirePass()
 	if err := l.applySentinel(); err != nil {
 		return err
 	}
@@ -413,8 +415,10 @@ func (l *loader) user(words []string) string {
 	l.userFiles[name] = l.here.file
 	l.mention(userKey(name))
 	if name == acl.DefaultUser {
-		l.defaultRules = words[2:]
-		l.hasDefault = true
+		l.defaultLine = words
+		if l.here.file != "" || l.onCommandLine(l.here) {
+			l.outsideDefaultLine = words
+		}
 	}
 	return ""
 }

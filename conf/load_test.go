@@ -354,14 +354,16 @@ user alice on nopass
 
 // Rule: C-67, C-82, 4.3.
 func TestWarnings(t *testing.T) {
+	const overrides = "WARNING: 'requirepass' overrides 'nopass' in the 'user default' line, with which Redis Sentinel would need no password"
 	const shadowed = "WARNING: 'requirepass' has no effect: the 'user default' line does not have this password"
 	for _, tc := range []struct{ file, want string }{
 		{"appendonly yes\nappendonly yes", "WARNING: 'appendonly' has no effect in a Sentinel and is ignored"},
 		{"slaveof a 1", "WARNING: 'replicaof' has no effect in a Sentinel and is ignored"},
 		{"cluster-enabled yes", "WARNING: 'cluster-enabled' has no effect in a Sentinel and is ignored"},
 		{"appendonly no\nreplicaof no one", ""},
-		{"requirepass a\nuser default on nopass ~* &* +@all", shadowed},
-		{"requirepass a\nuser default on >a nopass ~* &* +@all", shadowed},
+		{"requirepass a\nuser default on nopass ~* &* +@all", overrides},
+		{"requirepass a\nuser default on nopass >b", shadowed},
+		{"requirepass a\nuser default on >a nopass ~* &* +@all", overrides},
 		{"requirepass a\nuser default on >a ~* &* +@all", ""},
 		{"requirepass a\nuser default on #ca978112ca1bbdcafac231b39a23dc4da786eff8147c4e72b9807785afee48bb ~* &* +@all", ""},
 		{"requirepass a", ""},

@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -90,6 +91,10 @@ func (c *oracleCase) require(t *testing.T, cfg *Config, err error) {
 	old := oracleHead + c.In
 	got := string(Rewrite([]byte(old), cfg.Values, users, cfg.State))
 	want := c.Out
+	if pass := cfg.Settings.RequirePass.Reveal(); pass != "" {
+		repeated := fmt.Sprintf("user default on #%x ~* &* +@all", sha256.Sum256([]byte(pass))) // C-82
+		want = slices.DeleteFunc(slices.Clone(want), func(line string) bool { return line == repeated })
+	}
 	if !strings.Contains(c.In, "latency-tracking-info-percentiles") {
 		// Redis 7.0 appends this default, which Redis 6.2 cannot load (C-132).
 		want = slices.DeleteFunc(slices.Clone(want), func(line string) bool { return line == "latency-tracking-info-percentiles 50 99 99.9" })

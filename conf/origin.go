@@ -81,6 +81,9 @@ func (l layer) keys() []settingKey {
 // origins records what the operator configured. A value that differs from it was
 // set at run time. It does not change after Load.
 type origins struct {
+	// keepsDefaultUser means that a rewrite must write `user default` even if it only repeats requirepass.
+	keepsDefaultUser bool
+
 	file, args layer
 	// shadowed are run-time values that the command line hides. They are saved again,
 	// and apply once the option is gone.

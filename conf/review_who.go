@@ -40,7 +40,7 @@ func (r *reviewer) defaultUser() (at place, locked bool) {
 		for _, rule := range s.words[2:] {
 			switch rule = lower(rule); {
 			case rule == "nopass":
-				locked = false
+				locked = r.state.RequirePass.Reveal() != ""
 			case rule == "resetpass", rule == "reset", rule == "off", strings.HasPrefix(rule, ">"), strings.HasPrefix(rule, "#"):
 				locked = true
 			}

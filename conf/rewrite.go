@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"gosentinel/internal/wire/acl"
 	"gosentinel/internal/wire/resp"
 )
 
@@ -262,7 +263,11 @@ func (r *rewriter) users(v Values, users []string) {
 	sorted := slices.SortedFunc(slices.Values(users), func(a, b string) int {
 		return strings.Compare(userName(a), userName(b))
 	})
+	pass := v.all()[index["requirepass"]].text
 	for _, text := range sorted {
+		if !v.sources().keepsDefaultUser && acl.RepeatsRequirePass(text, pass) {
+			continue // the line would override a later edit of requirepass (C-82)
+		}
 		if !strings.Contains(text, "\n") { // no user has one; never inject a line
 			r.place(key, text, true)
 		}

@@ -18,8 +18,12 @@ type SavedState struct {
 }
 
 // StateOutdated reports whether the state file should be saved now. Otherwise a run-time
-// value that an edit has replaced would return if that edit were reverted.
+// value that an edit has replaced would return if that edit were reverted. Without a state
+// file, it reports a `user default` line that would override a later edit of requirepass.
 func (c *Config) StateOutdated() bool {
+	if c.State.StateFile == "" {
+		return c.redundantDefaultUser
+	}
 	if c.Saved.Text == nil {
 		return false
 	}

@@ -2,8 +2,6 @@ package conf
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/hex"
 	"slices"
 	"strconv"
 	"strings"
@@ -44,33 +42,6 @@ func (l *loader) warnDecreasing(list []string) {
 			return
 		}
 		last = n
-	}
-}
-
-// warnShadowedPassword warns when requirepass has no effect since a `user
-// default` line, which is applied later, says otherwise.
-//
-// Rule: C-82.
-func (l *loader) warnShadowedPassword() {
-	pass := l.vals[index["requirepass"]].text
-	if pass == "" || !l.hasDefault {
-		return
-	}
-	sum := sha256.Sum256([]byte(pass))
-	accepted := false
-	for _, rule := range l.defaultRules {
-		switch lower(rule) {
-		case "nopass", "resetpass", "reset":
-			accepted = false
-			continue
-		}
-		if rule == ">"+pass || rule == "#"+hex.EncodeToString(sum[:]) {
-			accepted = true
-		}
-	}
-	if !accepted {
-		l.here = l.all.find("requirepass")
-		l.warn(codeNoPassword, "WARNING: 'requirepass' has no effect: the 'user default' line does not have this password")
 	}
 }
 

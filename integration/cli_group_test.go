@@ -129,20 +129,21 @@ func TestStatusListsProxies(t *testing.T) {
 	require.Equal(t, 1, strings.Count(o.sees(embedded, "status", "mm"), embedded))
 }
 
-// Like Redis, gosentinel ignores requirepass once it has loaded an ACL file. It says so.
-//
 // Rule: C-83.
-func TestOpenDefaultUserIsLogged(t *testing.T) {
+func TestRequirePassAppliesWithAnACLFile(t *testing.T) {
 	t.Parallel()
 	bed := fixture.Bed(t)
 	file := filepath.Join(bed.Dir, "users.acl")
 	require.NoError(t, os.WriteFile(file, nil, 0o600))
-	s, err := bed.Sentinel("sentinel1", testbed.SentinelOptions{Lines: []string{"requirepass ignored", "aclfile " + file}})
+	s, err := bed.Sentinel("sentinel1", testbed.SentinelOptions{Pass: "secret", Lines: []string{"aclfile " + file}})
 	require.NoError(t, err)
-	fixture.Logged(t, s.Process, "clients need no password and 'requirepass' has no effect")
-	_, err = s.Do("ACL", "LOAD")
-	require.NoError(t, err)
-	fixture.Logged(t, s.Process, "clients need no password; ")
+	fixture.Logged(t, s.Process, "so 'requirepass' applies")
+	for range 2 {
+		_, err = testbed.Do(s.Addr(), "", "PING")
+		require.ErrorContains(t, err, "NOAUTH")
+		_, err = s.Do("ACL", "LOAD")
+		require.NoError(t, err)
+	}
 }
 
 // A read-only user needs neither CLIENT SETNAME nor PING.

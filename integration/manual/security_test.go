@@ -147,7 +147,6 @@ func (d *deployment) requireNoDenials() {
 	}
 }
 
-// The guide warns that requirepass alone does not protect a rewritten file, and gives the remedy.
 func TestAddingAPasswordToARewrittenFile(t *testing.T) {
 	t.Parallel()
 	fixture.NeedsRedis(t)
@@ -155,13 +154,8 @@ func TestAddingAPasswordToARewrittenFile(t *testing.T) {
 	h.write(sentinelConf, "bind 127.0.0.1", "port 26379")
 	h.startSentinel(fixture.Programs.Ours)
 	h.run("redis-cli -p 26379 SENTINEL FLUSHCONFIG")
-	for _, step := range []struct{ edit, reply string }{
-		{"echo 'requirepass secret' >> ", "PONG"},
-		{"sed -i '/^user default /d' ", "NOAUTH"},
-	} {
-		h.stopSentinel()
-		h.run(step.edit + sentinelConf)
-		require.NoError(t, h.sentinel.Start())
-		h.until("redis-cli -p 26379 PING | sed 's/^/reply: /'", "reply: "+step.reply)
-	}
+	h.stopSentinel()
+	h.run("echo 'requirepass secret' >> " + sentinelConf)
+	require.NoError(t, h.sentinel.Start())
+	h.until("redis-cli -p 26379 PING | sed 's/^/reply: /'", "reply: NOAUTH")
 }

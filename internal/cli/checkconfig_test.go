@@ -178,8 +178,10 @@ func TestCheckConfigFindsOpenDefaultUser(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "pass"), []byte("hunter2\n"), 0o600))
 	for _, tc := range []struct{ acl, lines, want string }{
 		{"", "", "has no 'user default' line, so clients need no password;"},
-		{"user a on >b +@all", "requirepass hunter2", "'requirepass' has no effect"},
-		{"user default on nopass +@all", "requirepass hunter2", "gives the default user 'nopass'"},
+		{"user a on >b +@all", "requirepass hunter2", "so 'requirepass' applies"},
+		{"user default on >b +@all", "requirepass hunter2", "'requirepass' has no effect"},
+		{"user default on >hunter2 +@all", "requirepass hunter2", ""},
+		{"user default on nopass +@all", "requirepass hunter2", "so 'requirepass' applies"},
 		{"user default on nopass +@all", "", "[open-door]"},
 		{"user default on nopass +@all", "bind 127.0.0.1", ""},
 		{"user default off", "", ""},

@@ -55,7 +55,7 @@ func openWarning(cfg *conf.Config, users *acl.Users) string {
 	if cfg.Settings.ACLFile == "" {
 		return ""
 	}
-	return users.OpenWarning(cfg.Settings.ACLFile, cfg.Settings.RequirePass.Reveal() != "")
+	return users.FileWarning(cfg.Settings.ACLFile)
 }
 
 // loadUserFile reads the ACL file at path; shown is its name for errors.

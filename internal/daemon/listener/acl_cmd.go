@@ -358,7 +358,7 @@ func aclLoad(c *client, _ *command.Command, _ [][]byte) {
 	warning := ""
 	c.s.usersMu.Lock()
 	if err = c.s.o.Users.Load(path, text); err == nil {
-		warning = c.s.o.Users.OpenWarning(path, false)
+		warning = c.s.o.Users.FileWarning(path)
 		c.s.usersChanged()
 		orphans = c.s.orphans() // all but those of `default`
 	}

@@ -103,5 +103,6 @@ func (us *Users) Apply(d *Declarations) (notices []string, err error) {
 				"Make sure this is not a configuration error.", decl.name))
 		}
 	}
+	us.applyRequirePass()
 	return notices, nil
 }

@@ -60,25 +60,6 @@ func (us *Users) Load(path string, text []byte) error {
 	return nil
 }
 
-// OpenWarning says that the ACL file that was just loaded leaves `default` without a password,
-// where that is probably unintended; otherwise it is "". Redis does the same without a warning.
-//
-// Rule: C-83.
-func (us *Users) OpenWarning(path string, hasRequirePass bool) string {
-	u := us.byName[DefaultUser]
-	if !u.on || !u.noPass || !us.implicitDefault && !hasRequirePass {
-		return ""
-	}
-	cause, ignored := "has no 'user default' line", ""
-	if !us.implicitDefault {
-		cause = "gives the default user 'nopass'"
-	}
-	if hasRequirePass {
-		ignored = " and 'requirepass' has no effect"
-	}
-	return "the ACL file " + path + " " + cause + ", so clients need no password" + ignored + "; in that file, give the default user a password or write 'user default off'"
-}
-
 // parse makes a user of one line and tells what is wrong with it: every rule
 // that names something unknown, and the first that is bad otherwise.
 func (us *Users) parse(at, name string, rules []string) (u *User, problems string) {

@@ -61,7 +61,6 @@ func TestLoad(t *testing.T) {
 		{"user default on +ping\n", []string{"user default on resetchannels -@all +ping"}},
 	} {
 		us := New(command.NewTable(), false)
-		us.SetRequirePass("p")
 		_, err := us.SetUser("old", []string{"on"})
 		require.NoError(t, err)
 		session := us.User(DefaultUser)
@@ -138,7 +137,7 @@ func TestApply(t *testing.T) {
 	}{
 		{lines: nil, want: []string{"user default on #" + hashP + " ~* &* +@all"}},
 		{lines: []string{"user bob on >a +@all -ping", "user default on nopass ~* &* +@all"},
-			want: []string{"user bob on #" + hashA + " resetchannels +@all -ping", "user default on nopass sanitize-payload ~* &* +@all"}},
+			want: []string{"user bob on #" + hashA + " resetchannels +@all -ping", "user default on sanitize-payload #" + hash([]byte("p")) + " ~* &* +@all"}},
 		{lines: []string{"user default on -@all +ping"}, want: []string{"user default on sanitize-payload resetchannels -@all +ping"}},
 		{lines: []string{"user default on #" + hashP + " ~* &* +@all"}, want: []string{"user default on sanitize-payload #" + hashP + " ~* &* +@all"}},
 		{lines: []string{"user bob"}, want: []string{"user bob off resetchannels -@all", "user default on #" + hashP + " ~* &* +@all"},

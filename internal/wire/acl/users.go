@@ -23,6 +23,9 @@ type Users struct {
 
 	fromFile map[string][]string // hashes from password files, by user name
 
+	requirePass     string // the hash of requirepass, or ""
+	overridesNoPass bool   // requirepass has replaced nopass
+
 	implicitDefault bool // the last ACL file had no line for `default`
 }
 
@@ -93,18 +96,6 @@ func (us *Users) ConfLines() []string {
 		lines[i] = string(line)
 	}
 	return lines
-}
-
-// SetRequirePass gives `default` this one password, or, with "", none at all
-// (nopass). It comes before the `user` lines, which win.
-//
-// Rule: C-82.
-func (us *Users) SetRequirePass(password string) {
-	u := us.byName[DefaultUser]
-	u.passwords, u.noPass = nil, true
-	if password != "" {
-		u.passwords, u.noPass = []string{hash([]byte(password))}, false
-	}
 }
 
 // Change is what a successful SetUser did. The sessions of a user that is not
@@ -221,5 +212,6 @@ func (us *Users) replace(users []*User) {
 		us.names = append(us.names, u.name)
 	}
 	sort.Strings(us.names)
+	us.applyRequirePass()
 	us.applyFilePasswords()
 }
