@@ -2,6 +2,7 @@ package conf
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -96,7 +97,7 @@ func subNames() []string {
 
 // ownNames are the names of settings of our own.
 func ownNames() []string {
-	names := append([]string{ownProxy, ownRefuseWhenIsolated}, secretFileSettings...)
+	names := slices.Concat([]string{ownProxy}, slices.Collect(maps.Keys(ownProxyOptions)), secretFileSettings)
 	for name := range ownSettings { // in any order: sorted below
 		names = append(names, name)
 	}

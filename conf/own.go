@@ -193,8 +193,9 @@ func parseDoor(value string) (d Door, ok bool) {
 // none of ownSettings, as what such a line says is for package proxyd to judge.
 const ownProxy = "proxy"
 
-// ownRefuseWhenIsolated is a second form of the proxy option of that name. The files from init use it.
-const ownRefuseWhenIsolated = "refuse-when-isolated"
+// ownProxyOptions are the proxy options that have a second form, `#gosentinel <option> <id> <value>`, with
+// their values. The files from init use that form, which a release without the option ignores.
+var ownProxyOptions = map[string]string{"refuse-when-isolated": "yes|no", "managed-by": "apply|helm|no"}
 
 // ProxyLine is a line `#gosentinel proxy <id> <option> <values>`.
 //
@@ -270,9 +271,9 @@ func (l *loader) own(line string) string {
 		l.cfg.Proxies = append(l.cfg.Proxies, ProxyLine{l.here.n, line, words[1:]})
 		return ""
 	}
-	if name == ownRefuseWhenIsolated {
+	if values, ok := ownProxyOptions[name]; ok {
 		if len(words) != 3 {
-			return "expected refuse-when-isolated <proxy ID> yes|no"
+			return "expected " + name + " <proxy ID> " + values
 		}
 		l.cfg.Proxies = append(l.cfg.Proxies, ProxyLine{l.here.n, line, []string{words[1], name, words[2]}})
 		return ""

@@ -76,6 +76,9 @@ func (s *session) serve(args [][]byte, raw []byte) bool {
 	if handle != nil && !c.Fits(args) {
 		handle = (*session).wrongArity
 	}
+	if s.changesManagedConfig(c) {
+		handle = (*session).guardConfig
+	}
 	if (handle != nil || cursorPosition(c) > 0) && !s.reserveCopies(raw, handlerCopies) {
 		return true
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gosentinel/guard"
+	"gosentinel/internal/proxy/managed"
 	"gosentinel/internal/proxy/sockets"
 	"gosentinel/internal/sys/platform"
 )
@@ -31,6 +32,8 @@ type Options struct {
 	Sharded bool
 	// SplitMSet allows a non-atomic MSET across slots.
 	SplitMSet bool
+	// ManagedBy is the owner of the servers' configuration.
+	ManagedBy managed.Owner
 	Log       *slog.Logger
 	Now       func() time.Duration                            // the clock of leases; nil means Now
 	Dial      func(to netip.AddrPort) (sockets.Socket, error) // nil means plain TCP

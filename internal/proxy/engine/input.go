@@ -157,7 +157,7 @@ func (s *session) startUpload(in []byte) bool {
 		return false
 	}
 	c := s.lookUp(words, nil)
-	if handlerOf(c) != nil || c.blocking() != notBlocking || cursorPosition(c) > 0 || s.refusesWrite(c) {
+	if handlerOf(c) != nil || c.blocking() != notBlocking || cursorPosition(c) > 0 || s.refusesWrite(c) || s.changesManagedConfig(c) {
 		return false
 	}
 	s.beginCommand(c)

@@ -78,6 +78,8 @@ func (t *transaction) add(s *session, c *command) (problem string) {
 		return "-ERR Command not allowed inside a transaction\r\n"
 	case s.refusesWrite(c) && c.Fits(c.args):
 		return replyReadOnly
+	case s.changesManagedConfig(c):
+		return errorReply(s.worker.engine.options.ManagedBy.Refusal(c.Name))
 	case !supported:
 		return errorReply("ERR gosentinel: '" + c.displayName() + "' is not supported inside MULTI through the proxy")
 	case slot == slots.Unknown:

@@ -35,6 +35,7 @@ func Options() []OptionHelp {
 		{"max-clients", "<number>", "10000", "maximum number of client connections"},
 		{"idle-timeout", "<ms or duration>", "0 (off)", "close a client that is idle for this long, unless it is blocked or subscribed"},
 		{"refuse-when-isolated", "yes|no", "no", "refuse remote clients during a network partition, so that they use another proxy"},
+		{"managed-by", "apply|helm|no", "no", "refuse CONFIG SET and ACL changes, because this tool configures the servers"},
 		{"client-buffer-limit", "<size>", "256mb", "close a client whose buffered requests and replies exceed this size"},
 		{"total-buffer-limit", "<size>", "1gb, at most half the cgroup's memory limit", "close the largest clients when all buffers together exceed this size"},
 		{"threads", "<number>", "1", "number of threads that serve clients"},

@@ -233,7 +233,7 @@ func newServer(ctx context.Context, set *Settings, from *former, log *slog.Logge
 func (s *server) startEngine(set *Settings) (err error) {
 	o := engine.Options{
 		Name: set.Master, Workers: set.Threads, Sharded: set.Sharded() && set.Shard == "", SplitMSet: set.SplitMSet,
-		Log: s.log, Dial: s.keys.dialMaster,
+		ManagedBy: set.ManagedBy, Log: s.log, Dial: s.keys.dialMaster,
 		IsRemote: s.keys.isRemote, Protection: (&protections{keys: s.keys}).of,
 	}
 	hold := set.Hold
@@ -274,6 +274,9 @@ func (s *server) reload(ctx context.Context, next Settings) error {
 	}
 	if next.Shard != s.set.Shard || next.Sharded() != s.set.Sharded() || next.SplitMSet != s.set.SplitMSet {
 		return errors.New("changing cluster mode, cluster-shard or cross-slot-mset requires a restart")
+	}
+	if next.ManagedBy != s.set.ManagedBy {
+		return errors.New("changing managed-by requires a restart")
 	}
 	next.Clients = fitting(next.Clients, s.log)
 	configs, err := newConfigs(&next.TLS)

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"maps"
 	"net"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"unicode"
 
 	"gosentinel/conf"
+	"gosentinel/internal/proxy/managed"
 	"gosentinel/internal/sys/readlimit"
 	"gosentinel/internal/sys/tlsconf"
 	"gosentinel/internal/wire/syntax"
@@ -43,6 +45,8 @@ type Settings struct {
 	IdleTimeout time.Duration // 0 means that idle clients stay connected
 
 	RefuseWhenIsolated bool // refuse remote clients during a network partition
+
+	ManagedBy managed.Owner // the owner of the servers' configuration
 
 	ClientBuffer int64 // bytes buffered for one client
 	TotalBuffer  int64 // bytes buffered for all clients; 0 means the default, which depends on the cgroup
@@ -155,6 +159,7 @@ var options = map[string]option{
 	"threads":     {1, number(func(s *Settings) *int { return &s.Threads }, 1, 256)},
 
 	"refuse-when-isolated": {1, yes(func(s *Settings) *bool { return &s.RefuseWhenIsolated })},
+	"managed-by":           {1, value(func(s *Settings) *managed.Owner { return &s.ManagedBy }, parseOwner)},
 
 	"idle-timeout":        {1, value(func(s *Settings) *time.Duration { return &s.IdleTimeout }, parseIdleTimeout)},
 	"client-buffer-limit": {1, bufferSize(func(s *Settings) *int64 { return &s.ClientBuffer })},
@@ -197,6 +202,14 @@ func millis(field func(*Settings) *time.Duration, least, most time.Duration) fun
 	return value(field, func(word string) (time.Duration, error) {
 		return syntax.Millis(word, least*time.Millisecond, most*time.Millisecond)
 	})
+}
+
+// managedByEnv is the default of managed-by. The chart uses it, so that its proxy.conf suits every image.
+const managedByEnv = "GOSENTINEL_PROXY_MANAGED_BY"
+
+func parseOwner(word string) (managed.Owner, error) {
+	owner, err := syntax.Choice(word, string(managed.Apply), string(managed.Helm), string(managed.Operator))
+	return managed.Owner(owner), err
 }
 
 // parseIdleTimeout rejects values below a second, which are probably seconds as in Redis's timeout.
@@ -287,6 +300,9 @@ func Read(name, text string, args []string) (s Settings, wrong []Problem) {
 			}
 			wrong = append(wrong, Problem{name, line, dashes + syntax.Redact(shown) + ": " + bad})
 		}
+	}
+	if owner := os.Getenv(managedByEnv); owner != "" {
+		apply(0, managedByEnv+": ", []string{"managed-by", owner})
 	}
 	for n, line := range syntax.Lines(text) {
 		if words, ok := syntax.Words(line); strings.Contains(strings.TrimSpace(line), "\r") && len(words) == 0 {

@@ -17,6 +17,7 @@ spec:
           # The proxy accepts connections until the Service has stopped sending them.
           lifecycle: {preStop: {sleep: {seconds: 5}}}
           {{- include "gosentinel.env" . | nindent 10 }}
+            - {name: GOSENTINEL_PROXY_MANAGED_BY, value: helm}
             {{- include "gosentinel.more" (list .Values.proxy.extraEnvVars 12) }}
           # A new proxy must work before it replaces one. In a later outage it stays in the Service, so that clients get the reason,
           # unless a network partition isolates it.
