@@ -50,4 +50,7 @@ var changes = []Change{
 	},
 	{Edition: 8, File: "server.conf", Key: "user exporter", Grant: "+cluster|info"},
 	{Edition: 8, File: "sentinel.conf", Key: "user viewer", Grant: "+sentinel|slaves"},
+
+	{Edition: 9, File: "sentinel.conf", Key: "#gosentinel managed-by app", Requires: []string{"#gosentinel proxy app master NAME"}},
+	{Edition: 9, File: "sentinel.conf", Key: "#gosentinel managed-by app", Requires: []string{"#gosentinel proxy app cluster NAME"}},
 }

@@ -284,7 +284,7 @@ func parse(name, text string, args []string) (Settings, error) {
 // Rule: P-6.
 func Read(name, text string, args []string) (s Settings, wrong []Problem) {
 	s = Settings{Map: map[string]string{}, Hold: -1, Drain: 5 * time.Second, Clients: 10000, Threads: 1,
-		ClientBuffer: defaultClientBuffer, TLS: TLS{Clients: "yes"}}
+		ManagedBy: managed.Operator, ClientBuffer: defaultClientBuffer, TLS: TLS{Clients: "yes"}}
 	if syntax.IsUTF16(text) {
 		return s, []Problem{{name, 1, syntax.UTF16Hint}}
 	}
