@@ -42,12 +42,14 @@ var alwaysDescribed = strings.Fields(`acl-pubsub-default aclfile bind dir logfil
 // localSettings name this host's addresses, files and process. So does every *-file setting.
 var localSettings = strings.Fields(`aclfile announce-ip announce-port bind bind-source-addr daemonize dir logfile pidfile port proc-title-template
 	server_cpulist supervised syslog-ident tls-ca-cert-dir tls-client-key-file-pass tls-key-file-pass tls-port unixsocket unixsocketgroup
-	unixsocketperm gosentinel-external-address gosentinel-external-port gosentinel-history gosentinel-http gosentinel-trace`)
+	unixsocketperm gosentinel-external-address gosentinel-external-port gosentinel-external-replica-address
+	gosentinel-history gosentinel-http gosentinel-trace`)
 
 // ownValues return the global `#gosentinel` settings as SENTINEL SETTINGS shows them.
 var ownValues = map[string]func(s *State) []string{
 	"drain":             func(s *State) []string { return []string{strconv.FormatInt(s.Drain.Milliseconds(), 10)} },
 	ownExternalAddress:  externalAddressLines,
+	ownExternalReplicas: externalReplicaLines,
 	ownExternalPort:     func(s *State) []string { return sizeWords(int64(s.ExternalPort)) },
 	"hello-auth":        func(s *State) []string { return []string{cmp.Or(s.HelloAuth, AuthOff)} },
 	"history":           func(s *State) []string { return []string{cmp.Or(s.History, "yes")} },

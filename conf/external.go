@@ -10,8 +10,9 @@ import (
 )
 
 const (
-	ownExternalPort    = "external-port"
-	ownExternalAddress = "external-address"
+	ownExternalPort     = "external-port"
+	ownExternalAddress  = "external-address"
+	ownExternalReplicas = "external-replica-address"
 )
 
 func setExternalPort(s *State, value string) string {
@@ -37,9 +38,26 @@ func setExternalAddress(s *State, values []string) string {
 	return ""
 }
 
+func setExternalReplicas(s *State, value string) string {
+	if s.ExternalAddresses == nil {
+		s.ExternalAddresses = map[string]string{}
+	}
+	err := external.Map(s.ExternalAddresses).SetReplicas(value)
+	if err != nil {
+		return ownExternalReplicas + ": " + err.Error()
+	}
+	return ""
+}
+
+func externalReplicaLines(s *State) []string {
+	return wordIfSet(s.ExternalAddresses[external.AllReplicas])
+}
+
 func externalAddressLines(s *State) (lines []string) {
 	for _, internal := range slices.Sorted(maps.Keys(s.ExternalAddresses)) {
-		lines = append(lines, internal+" "+s.ExternalAddresses[internal])
+		if internal != external.AllReplicas {
+			lines = append(lines, internal+" "+s.ExternalAddresses[internal])
+		}
 	}
 	return lines
 }
@@ -56,7 +74,11 @@ func (l *loader) checkExternal() error {
 	l.cfg.apply(l.vals)
 	switch {
 	case s.ExternalPort == 0:
-		return l.rejectOwn(ownExternalAddress, "external-address has no effect without external-port; add '"+ownPrefix+" external-port <port>'")
+		name := ownExternalAddress
+		if len(externalAddressLines(s)) == 0 {
+			name = ownExternalReplicas
+		}
+		return l.rejectOwn(name, name+" has no effect without external-port; add '"+ownPrefix+" external-port <port>'")
 	case s.ExternalPort == s.Port || s.ExternalPort == s.TLSPort:
 		return l.rejectOwn(ownExternalPort, "external-port "+strconv.Itoa(s.ExternalPort)+" must differ from port and tls-port")
 	case len(l.cfg.Settings.Bind) == 0:

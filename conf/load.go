@@ -234,7 +234,11 @@ func (l *loader) afterText(file string) error {
 			return err
 		}
 	}
-	if st := &l.cfg.State; st.HelloAuth != "" && st.HelloAuth != AuthOff && len(st.HelloSecrets) == 0 && st.SecretFiles.Find(HelloSecretFile, "") == nil {
+	st := &l.cfg.State
+	if st.HelloAuth == "" && st.SecretFiles.Find(HelloPasswordFile, "") != nil {
+		st.HelloAuth = AuthRequire
+	}
+	if st.HelloAuth != "" && st.HelloAuth != AuthOff && len(st.HelloSecrets) == 0 && st.SecretFiles.HelloFile() == nil {
 		return whole(msgNoKey)
 	}
 	return nil

@@ -40,7 +40,7 @@ func (r *Report) IgnoredBy(o Original) {
 func lossWithout(words []string) (consequence, hint string) {
 	name, value := words[0], lower(words[len(words)-1])
 	switch {
-	case name == HelloSecretFile:
+	case name == HelloSecretFile, name == HelloPasswordFile:
 		return "", "" // only hello-auth require depends on it
 	case slices.Contains(secretFileSettings, name):
 		return "it would run without that password", "set the password inline, and remove this line"

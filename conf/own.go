@@ -89,6 +89,7 @@ var ownSettings = map[string]ownSetting{
 		return ""
 	}),
 	ownExternalAddress:  {2, setExternalAddress},
+	ownExternalReplicas: one(setExternalReplicas),
 	ownExternalPort:     one(setExternalPort),
 	"hello-secret":      one(setHelloSecret),
 	"hello-auth":        oneOf(func(s *State) *string { return &s.HelloAuth }, AuthOff, AuthWatch, AuthRequire),

@@ -2,6 +2,9 @@ package conf
 
 import (
 	"cmp"
+	"crypto/pbkdf2"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"slices"
@@ -17,12 +20,13 @@ const (
 	SentinelPassFile  = "sentinel-pass-file"
 	AuthPassFile      = "auth-pass-file" // takes a master or cluster name before the path
 	HelloSecretFile   = "hello-secret-file"
+	HelloPasswordFile = "hello-password-file" // the hello secrets are derived from its passwords
 	KeyPassFile       = "tls-key-file-pass-file"
 	ClientKeyPassFile = "tls-client-key-file-pass-file"
 )
 
 // secretFileSettings lists those settings.
-var secretFileSettings = []string{RequirePassFile, UserPassFile, SentinelPassFile, AuthPassFile, HelloSecretFile, KeyPassFile, ClientKeyPassFile}
+var secretFileSettings = []string{RequirePassFile, UserPassFile, SentinelPassFile, AuthPassFile, HelloSecretFile, HelloPasswordFile, KeyPassFile, ClientKeyPassFile}
 
 // maxFileSecrets is far more than a rotation needs. A longer file is probably the wrong one,
 // and each of its lines would be accepted as a password.
@@ -147,6 +151,12 @@ func ParseSecrets(setting string, text []byte) ([]Secret, error) {
 			return nil, fmt.Errorf("the file has more than %d lines; expected one password per line", maxFileSecrets)
 		case setting == HelloSecretFile && setHelloSecret(&State{}, line) != "":
 			return nil, errors.New(msgSecret)
+		case setting == HelloPasswordFile:
+			secret, err := deriveHelloSecret(line)
+			if err != nil {
+				return nil, err
+			}
+			values = append(values, secret)
 		default:
 			values = append(values, Secret{line})
 		}
@@ -155,6 +165,21 @@ func ParseSecrets(setting string, text []byte) ([]Secret, error) {
 		return nil, ErrNoSecret
 	}
 	return values, nil
+}
+
+// deriveHelloSecret is slow on purpose: a client that may subscribe can test guesses of the password
+// against a signed hello. All releases must derive the same secret.
+//
+// Rule: G-99.
+func deriveHelloSecret(password string) (Secret, error) {
+	const salt, iterations = "gosentinel-hello-password-1", 200_000
+	key, err := pbkdf2.Key(sha256.New, password, []byte(salt), iterations, sha256.Size)
+	return Secret{hex.EncodeToString(key)}, err
+}
+
+// HelloFile returns the file that provides the hello secrets, or nil.
+func (all SecretFiles) HelloFile() *SecretFile {
+	return cmp.Or(all.Find(HelloSecretFile, ""), all.Find(HelloPasswordFile, ""))
 }
 
 // declare applies the words of a `#gosentinel` line, and reports whether they name a password

@@ -81,7 +81,7 @@ func (c *Core) PeerLogin() conf.Login {
 
 // helloSecrets returns the secrets that verify hellos. The first one signs.
 func (c *Core) helloSecrets() []conf.Secret {
-	if f := c.general.SecretFiles.Find(conf.HelloSecretFile, ""); f != nil {
+	if f := c.general.SecretFiles.HelloFile(); f != nil {
 		return f.Values
 	}
 	return c.general.HelloSecrets

@@ -74,6 +74,10 @@ func startSelfManaged(t *testing.T, bed *testbed.Bed, p plan) *selfManaged {
 	inside, outside := func(k int) string { return bed.IP(1 + k) }, func(k int) string { return bed.IP(11 + k) }
 	serverPort, sentinelPort, externalPort := bed.Port(), bed.Port(), bed.Port()
 	kind, own := testbed.Ours, []string{"#gosentinel refused-after mymaster 200ms", fmt.Sprint("#gosentinel external-port ", externalPort)}
+	mapped, readOnly := fmt.Sprint("127.0.0.1:", bed.Port()), fmt.Sprint("127.0.0.1:", bed.Port())
+	if p.mapsToProxy {
+		own = append(own, "#gosentinel external-replica-address "+readOnly)
+	}
 	for k := range 3 {
 		o := testbed.RedisOptions{Host: inside(k), Bind: inside(k) + " " + outside(k), Port: serverPort,
 			Lines: []string{"protected-mode no", "replica-announce-ip " + inside(k), databases}}
@@ -84,7 +88,11 @@ func startSelfManaged(t *testing.T, bed *testbed.Bed, p plan) *selfManaged {
 		require.NoError(t, err)
 		g.Redis = append(g.Redis, server)
 		g.externalAddrs = append(g.externalAddrs, fmt.Sprint(outside(k), ":", externalPort))
-		own = append(own, fmt.Sprint("#gosentinel external-address ", inside(k), " ", outside(k)),
+		mapping := inside(k) + " " + outside(k)
+		if p.mapsToProxy {
+			mapping = server.Addr() + " " + mapped
+		}
+		own = append(own, "#gosentinel external-address "+mapping,
 			fmt.Sprint("#gosentinel external-address ", inside(k), ":", sentinelPort, " ", g.externalAddrs[k]))
 	}
 	if g.isPeer {
@@ -101,6 +109,9 @@ func startSelfManaged(t *testing.T, bed *testbed.Bed, p plan) *selfManaged {
 		})
 		require.NoError(t, err)
 		g.Sentinels = append(g.Sentinels, s)
+	}
+	if p.mapsToProxy {
+		fixture.Proxy(t, bed, "mapped-proxy", mapped, masterName, g.Sentinels, "--read-only-listen", readOnly)
 	}
 	return g
 }

@@ -159,6 +159,8 @@ type plan struct {
 	isSharded bool
 	// ownProxies gives each application a proxy, whose client IDs show unreported reconnections.
 	ownProxies bool
+	// mapsToProxy makes the external port name a proxy instead of the servers, as in the Helm chart.
+	mapsToProxy bool
 }
 
 func without(skipped ...event) []event {
@@ -172,6 +174,7 @@ func without(skipped ...event) []event {
 func TestTable(t *testing.T) {
 	tier.Nightly(t)
 	t.Run("self-managed", plan{paths: map[path]string{sentinelPort: "", externalPort: "", asyncProxy: ""}, events: without(applyRestart, powerCut)}.run)
+	t.Run("chart-sentinel", plan{paths: map[path]string{externalPort: ""}, events: without(applyRestart, powerCut), mapsToProxy: true}.run)
 	t.Run("init", plan{paths: map[path]string{initProxy: ""}, events: events}.run)
 	// A cluster fails back by the same switchover. RQ and asynq have no prefix for a hash tag.
 	const tagged = "Celery|Sidekiq|BullMQ|socket.io-default|redis|valkey|rueidis"

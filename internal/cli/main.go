@@ -26,6 +26,11 @@ func Main(args []string, std daemon.Streams) int {
 	if len(args) > 1 {
 		first = args[1]
 	}
+	err := checkNamespace(os.Getenv(namespacesEnv))
+	if err != nil {
+		fmt.Fprintf(std.Err, "%s: %v\n", name, err)
+		return 1
+	}
 	root := newRoot(name, func() {})
 	if first == "-h" || first == "--help" {
 		// Redis Sentinel prints its usage to stderr and exits with status 1.

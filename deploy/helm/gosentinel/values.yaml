@@ -135,7 +135,7 @@ metrics:
   image:
     registry: ""
     repository: oliver006/redis_exporter
-    tag: v1.67.0
+    tag: v1.102.0
     digest: ""
     pullPolicy: IfNotPresent
   resources:

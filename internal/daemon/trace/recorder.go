@@ -77,7 +77,7 @@ func NewRecorder(core *sentinel.Core, now sentinel.Stamp, boot conf.State, seed 
 	r := &Recorder{
 		core: core, opt: o, mask: newMasker(), w: newWriter(o.Path, o.Log), now: now, block: newBlock(),
 	}
-	if len(boot.HelloSecrets) > 0 || boot.SecretFiles.Find(conf.HelloSecretFile, "") != nil {
+	if len(boot.HelloSecrets) > 0 || boot.SecretFiles.HelloFile() != nil {
 		r.mask.core = core
 	}
 	r.start(boot, seed)

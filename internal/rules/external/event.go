@@ -61,6 +61,9 @@ func (m Map) translateInstance(words []string, suffixWords int) bool {
 	if n < 8 || words[4] != "@" {
 		return false
 	}
+	if words[0] == "slave" && m[AllReplicas] != "" {
+		return false // one replica's event says nothing about the shared address
+	}
 	find := m.Server
 	if words[0] == "sentinel" {
 		find = m.sentinel

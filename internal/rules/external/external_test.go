@@ -177,3 +177,22 @@ func TestAccess(t *testing.T) {
 	require.Equal(t, resp.Str("id=3 addr=?:0 laddr=?:0 fd=8 name=addr=x\n"),
 		example(t).Reply("client|info", resp.Str("id=3 addr=10.0.0.254:4000 laddr=[fd00::1]:26380 fd=8 name=addr=x\n")))
 }
+
+// Rule: K-2.29.
+func TestSharedReplicaAddress(t *testing.T) {
+	m := example(t)
+	require.Error(t, m.SetReplicas("read.example.com"), "no port")
+	require.ErrorContains(t, m.SetReplicas("0.0.0.0:6380"), "clients cannot connect")
+	require.NoError(t, m.SetReplicas("read.example.com:6380"))
+
+	down := pairs("ip 10.0.0.2 port 6379 flags s_down,slave master-link-status err")
+	working := pairs("ip 10.0.0.9 port 6379 flags slave master-link-status ok")
+	require.Equal(t, resp.List(pairs("ip read.example.com port 6380 flags slave master-link-status ok")), m.Reply("sentinel|replicas", resp.List(down, working)))
+	require.Equal(t, resp.List(pairs("ip read.example.com port 6380 flags s_down,slave master-link-status err")), m.Reply("sentinel|slaves", resp.List(down)))
+	require.Empty(t, m.Reply("sentinel|replicas", resp.List()).Elems)
+
+	_, isSent := m.Event("+sdown", "slave 10.0.0.2:6379 10.0.0.2 6379 @ mm 10.0.0.1 6379")
+	require.False(t, isSent)
+	event, _ := m.Event("+switch-master", "mm 10.0.0.1 6379 10.0.0.2 6379")
+	require.Equal(t, "mm db.example.com 7001 db.example.com 7002", event)
+}

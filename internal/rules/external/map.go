@@ -48,6 +48,31 @@ func (m Map) Add(internal, external string) error {
 	return nil
 }
 
+// AllReplicas is the key of the one address, such as a proxy's read-only endpoint, that stands for
+// whichever servers are replicas. It is no valid host name.
+const AllReplicas = "*"
+
+// SetReplicas gives all replicas one external address. m must not be nil.
+func (m Map) SetReplicas(external string) error {
+	address, err := syntax.ParseAddress(external, 0)
+	switch {
+	case err != nil:
+		return err
+	case len(external) > maxAddressBytes:
+		return fmt.Errorf("the address has %d bytes; at most %d are allowed", len(external), maxAddressBytes)
+	case syntax.IsUnspecified(address.Host):
+		return fmt.Errorf("clients cannot connect to %s; use an address or a name of the host that publishes the port", address.Host)
+	}
+	m[AllReplicas] = reply.Join(address.Host, strconv.Itoa(address.Port))
+	return nil
+}
+
+// allReplicas is the lookup of a Map that has such an address.
+func (m Map) allReplicas(_, _ string) (externalHost, externalPort string, ok bool) {
+	externalHost, externalPort = split(m[AllReplicas])
+	return externalHost, externalPort, true
+}
+
 // Server returns the external address of a master or replica, or false if it has none.
 func (m Map) Server(host, port string) (externalHost, externalPort string, ok bool) {
 	to, ok := syntax.Mapped(m, reply.Join(canonical(host), port))

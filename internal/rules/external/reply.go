@@ -70,7 +70,9 @@ func (m Map) Reply(name string, v resp.Value) resp.Value {
 			return resp.Err(unmappedText)
 		}
 		return row
-	case "sentinel|masters", "sentinel|replicas", "sentinel|slaves":
+	case "sentinel|replicas", "sentinel|slaves":
+		return m.replicas(v)
+	case "sentinel|masters":
 		// An error for one unmapped master would hide the others from redis-py, which discovers with MASTERS.
 		return m.rows(v, m.Server)
 	case "sentinel|sentinels":
@@ -114,6 +116,19 @@ func (m Map) rows(list resp.Value, find lookup) resp.Value {
 		}
 	}
 	return resp.List(rows...)
+}
+
+// replicas lists a shared address once, with the state of a working replica if there is one.
+// Clients would otherwise avoid that address while any replica is down.
+func (m Map) replicas(list resp.Value) resp.Value {
+	if m[AllReplicas] == "" || len(list.Elems) == 0 {
+		return m.rows(list, m.Server)
+	}
+	working := slices.IndexFunc(list.Elems, func(v resp.Value) bool {
+		fields := reply.FieldsOf(v.Unfold())
+		return fields["flags"] == "slave" && fields["master-link-status"] == "ok"
+	})
+	return m.rows(resp.List(list.Elems[max(working, 0)]), m.allReplicas)
 }
 
 // row translates the description of one instance, or returns false if the instance is unmapped.

@@ -63,6 +63,18 @@ sentinel announce-hostnames yes
 client-query-buffer-limit 1mb
 #gosentinel http :8080
 #gosentinel http-tls no
+{{- if .Values.syncReplicas }}
+
+# Sentinel-aware clients get the proxies' addresses, because only the proxies protect acknowledged writes.
+#gosentinel external-port 26380
+#gosentinel external-replica-address {{ include "gosentinel.name" . }}-read-only.{{ include "gosentinel.domain" . }}:6379
+{{- range splitList "," (include "gosentinel.hosts" (list . "server" .Values.server.replicaCount)) }}
+#gosentinel external-address {{ . }}:6379 {{ include "gosentinel.mainName" $ }}.{{ include "gosentinel.domain" $ }}:6379
+{{- end }}
+{{- range splitList "," (include "gosentinel.hosts" (list . "sentinel" .Values.sentinel.replicaCount)) }}
+#gosentinel external-address {{ . }}:26379 {{ . }}:26380
+{{- end }}
+{{- end }}
 
 sentinel monitor {{ $group }} {{ include "gosentinel.hosts" (list . "server" 1) }} 6379 {{ div .Values.sentinel.replicaCount 2 | add1 }}
 sentinel down-after-milliseconds {{ $group }} {{ int .Values.sentinel.downAfterMilliseconds }}
@@ -87,6 +99,7 @@ sentinel auth-user {{ $group }} {{ $user }}
 #gosentinel requirepass-file /etc/gosentinel/password
 #gosentinel user-pass-file {{ $user }} /etc/gosentinel/password
 #gosentinel sentinel-pass-file /etc/gosentinel/password
+#gosentinel hello-password-file /etc/gosentinel/password
 #gosentinel auth-pass-file {{ $group }} /etc/gosentinel/password
 {{- end }}
 

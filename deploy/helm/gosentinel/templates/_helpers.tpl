@@ -198,6 +198,9 @@ volumeMounts:
 {{- define "gosentinel.env" -}}
 env:
   - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+  - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+  # A copy of these objects in another namespace refuses to start, because it would use this release's servers.
+  - {name: GOSENTINEL_NAMESPACES, value: "{{ .Release.Namespace }} $(POD_NAMESPACE)"}
   - {name: GOSENTINEL_PROFILE, value: /etc/gosentinel/profile}
 {{- end }}
 

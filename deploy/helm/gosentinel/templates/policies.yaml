@@ -28,5 +28,5 @@ spec:
             matchLabels:
               {{- include "gosentinel.releaseSelector" . | nindent 14 }}
     - from: {{ toJson .Values.networkPolicy.from }}
-      ports: [{port: 6379}, {port: 6380}, {port: 26379}, {port: 8080}{{ if .Values.metrics.enabled }}, {port: 9121}{{ end }}]
+      ports: [{port: 6379}, {port: 6380}, {port: 26379}, {port: 26380}, {port: 8080}{{ if .Values.metrics.enabled }}, {port: 9121}{{ end }}]
 {{- end }}

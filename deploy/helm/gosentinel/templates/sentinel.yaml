@@ -10,7 +10,12 @@ spec:
           {{- include "gosentinel.image" . | nindent 10 }}
           args: [/etc/gosentinel/sentinel.conf, --sentinel, announce-ip, "$(POD_NAME).{{ include "gosentinel.domain" . }}"]
           ports:
+            {{- if .Values.syncReplicas }}
+            - {name: sentinel, containerPort: 26380}
+            - {name: peers, containerPort: 26379}
+            {{- else }}
             - {name: sentinel, containerPort: 26379}
+            {{- end }}
             - {name: http, containerPort: 8080}
           resources: {{ toJson .Values.sentinel.resources }}
           # In a drain, this lets it finish the switchover of a master on the same node.

@@ -62,6 +62,9 @@ spec:
           env:
             - {name: REDIS_ADDR, value: "unix:///opt/gosentinel/server.sock"}
             - {name: REDIS_USER, value: {{ include "gosentinel.user" . | quote }}}
+            # The port needs no password, and /scrape would read any key with the exporter's login.
+            - {name: REDIS_EXPORTER_DISABLE_SCRAPE_ENDPOINT, value: "true"}
+            - {name: REDIS_EXPORTER_DISABLE_EXPORTING_KEY_VALUES, value: "true"}
             - name: REDIS_PASSWORD
               valueFrom: {secretKeyRef: {name: {{ include "gosentinel.secret" . | quote }}, key: {{ include "gosentinel.passwordKey" . | quote }}}}
           ports: [{name: metrics, containerPort: 9121}]

@@ -32,7 +32,11 @@ spec:
   publishNotReadyAddresses: true
   selector:
     statefulset.kubernetes.io/pod-name: {{ include "gosentinel.name" $ }}-{{ $component }}-{{ . }}
-  ports: [{name: tcp-{{ $component }}, port: {{ $port }}}]
+  ports:
+    - {name: tcp-{{ $component }}, port: {{ $port }}}
+    {{- if and (eq $component "sentinel") $.Values.syncReplicas }}
+    - {name: tcp-clients, port: 26380}
+    {{- end }}
 {{- end }}
 {{- end }}
 ---

@@ -16,5 +16,6 @@ spec:
         {{- if .Values.tls.enabled }}
         - --cacert=/etc/gosentinel/ca.crt
         {{- end }}
+      {{- include "gosentinel.env" . | nindent 6 }}
       resources: {{ toJson .Values.sentinel.resources }}
       {{- include "gosentinel.container" . | nindent 6 }}

@@ -1,0 +1,47 @@
+package packaging
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Rule: M-151.
+func TestSentinelClientsAreSentToTheProxies(t *testing.T) {
+	all := rendered(t, "networkPolicy.enabled=true")
+	config := at(all["ConfigMap/cache"], "data", "sentinel.conf")
+	for _, line := range []string{
+		"external-address cache-server-2.shop.svc.cluster.local:6379 cache.shop.svc.cluster.local:6379",
+		"external-replica-address cache-read-only.shop.svc.cluster.local:6379",
+		"external-address cache-sentinel-2.shop.svc.cluster.local:26379 cache-sentinel-2.shop.svc.cluster.local:26380",
+		"hello-password-file /etc/gosentinel/password",
+	} {
+		require.Contains(t, config, "\n#gosentinel "+line+"\n")
+	}
+	require.Contains(t, fmt.Sprint(all["Service/cache-sentinel"]), "targetPort:sentinel")
+	require.Contains(t, fmt.Sprint(all["StatefulSet/cache-sentinel"]), "containerPort:26380 name:sentinel")
+	require.Contains(t, fmt.Sprint(all["Service/cache-sentinel-2"]), "port:26380")
+	require.Contains(t, fmt.Sprint(all["NetworkPolicy/cache"]), "port:26380")
+
+	asynchronous := rendered(t, "syncReplicas=0")
+	require.Contains(t, fmt.Sprint(asynchronous["StatefulSet/cache-sentinel"]), "containerPort:26379 name:sentinel")
+}
+
+// Rule: M-150.
+func TestEveryPodChecksItsNamespace(t *testing.T) {
+	pods := podsOf(rendered(t, "backup.enabled=true"))
+	require.GreaterOrEqual(t, len(pods), 5)
+	for name, pod := range pods {
+		if at(pod, "spec", "containers").([]any)[0].(map[string]any)["name"] == "bind-volume" {
+			continue // it connects to nothing
+		}
+		require.Contains(t, fmt.Sprint(pod), "name:GOSENTINEL_NAMESPACES value:shop $(POD_NAMESPACE)", name)
+	}
+}
+
+func TestExporterReadsNoKeysOnRequest(t *testing.T) {
+	server := fmt.Sprint(rendered(t, "metrics.enabled=true")["StatefulSet/cache-server"])
+	require.Contains(t, server, "name:REDIS_EXPORTER_DISABLE_SCRAPE_ENDPOINT value:true")
+	require.Contains(t, server, "name:REDIS_EXPORTER_DISABLE_EXPORTING_KEY_VALUES value:true")
+}
