@@ -8,7 +8,7 @@ import (
 
 // Sentinels of different releases must derive the same secret. The expected value is from Python's hashlib.
 //
-// Rule: G-99.
+// Rule: G-102.
 func TestHelloSecretsAreDerivedFromAnyPassword(t *testing.T) {
 	secrets, err := ParseSecrets(HelloPasswordFile, []byte("a b\r\nnext\n"))
 	require.NoError(t, err)

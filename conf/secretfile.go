@@ -20,7 +20,7 @@ const (
 	SentinelPassFile  = "sentinel-pass-file"
 	AuthPassFile      = "auth-pass-file" // takes a master or cluster name before the path
 	HelloSecretFile   = "hello-secret-file"
-	HelloPasswordFile = "hello-password-file" // the hello secrets are derived from its passwords
+	HelloPasswordFile = "sign-hellos-with" // the hello secrets are derived from its passwords
 	KeyPassFile       = "tls-key-file-pass-file"
 	ClientKeyPassFile = "tls-client-key-file-pass-file"
 )
@@ -170,7 +170,7 @@ func ParseSecrets(setting string, text []byte) ([]Secret, error) {
 // deriveHelloSecret is slow on purpose: a client that may subscribe can test guesses of the password
 // against a signed hello. All releases must derive the same secret.
 //
-// Rule: G-99.
+// Rule: G-102.
 func deriveHelloSecret(password string) (Secret, error) {
 	const salt, iterations = "gosentinel-hello-password-1", 200_000
 	key, err := pbkdf2.Key(sha256.New, password, []byte(salt), iterations, sha256.Size)

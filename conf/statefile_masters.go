@@ -109,6 +109,10 @@ func (l *loader) mergeMaster(s *savedState, saved *Master) {
 	m := l.masters[saved.Name].Master
 	// A vote must never be forgotten, whichever address applies.
 	m.LeaderEpoch, m.HasLeaderEpoch = max(m.LeaderEpoch, saved.LeaderEpoch), m.HasLeaderEpoch || saved.HasLeaderEpoch
+	if edited, _ := l.addressEdited(s, k); edited && m.excludes(saved) {
+		l.discard("Ignoring the state file's entries for '" + m.Name + "': its servers and Sentinels are not those that the config file lists")
+		return
+	}
 	m.keepLaterMaintenance(&saved.Options)
 	m.keepLaterSyncRecord(&saved.Options)
 	if m.ConfigEpoch > s.cfg.State.CurrentEpoch {
@@ -124,6 +128,37 @@ func (l *loader) mergeMaster(s *savedState, saved *Master) {
 	m.Addr, m.ConfigEpoch, m.Replicas = saved.Addr, saved.ConfigEpoch, saved.Replicas
 	m.DataHistory, m.FailbackHold, m.LostWrites, m.FormerMasters = saved.DataHistory, saved.FailbackHold, saved.LostWrites, saved.FormerMasters
 	m.AdoptedFrom = saved.AdoptedFrom
+}
+
+// excludes reports whether m lists its servers and Sentinels, and the saved ones are all in other domains.
+// The state then comes from a copy of another group's volume. The list of Sentinels still gives the majority.
+//
+// Rule: M-150.
+func (m *Master) excludes(saved *Master) bool {
+	if m.Servers == "" || m.Peers == "" {
+		return false
+	}
+	known := saved.members()
+	for _, peer := range saved.Sentinels {
+		known = append(known, peer.Addr)
+	}
+	for _, listed := range slices.Concat(m.Servers.Endpoints(), m.Peers.Endpoints()) {
+		if slices.ContainsFunc(known, listed.mayShareDomain) {
+			return false
+		}
+	}
+	return true
+}
+
+// mayShareDomain is false only for two qualified names whose domains differ.
+func (e Endpoint) mayShareDomain(other Endpoint) bool {
+	_, a, _ := strings.Cut(strings.TrimSuffix(lower(e.Host), "."), ".")
+	_, b, _ := strings.Cut(strings.TrimSuffix(lower(other.Host), "."), ".")
+	if e.isIP() || other.isIP() || a == "" || b == "" {
+		return true
+	}
+	// A resolver's search list can complete the shorter name.
+	return strings.HasPrefix(a+".", b+".") || strings.HasPrefix(b+".", a+".")
 }
 
 // movesMaster decides whether the configured address replaces the learned one. It does so

@@ -6,7 +6,7 @@
 #   redis-cli -p 6380 SET greeting hello
 #
 # A Sentinel client on this machine uses 127.0.0.1:26381 to 26383 and the master name mymaster.
-# It then writes directly to the master, without the guarantees of synchronous mode.
+# The Sentinels send it to the proxy.
 name: gosentinel
 
 x-common: &common
@@ -40,9 +40,9 @@ services:
   sentinel-3: {<<: *sentinel, command: [--sentinel, announce-ip, sentinel-3], volumes: ["sentinel-3:/data"], ports: ["127.0.0.1:26383:26380"]}
   proxy:
     <<: *common
-    ports: ["127.0.0.1:6380:6379"]
+    ports: ["127.0.0.1:6380:6379", "127.0.0.1:6384:6380"]
     entrypoint: [
-      gosentinel, proxy, "--listen=:6379", --http=16379, --master=mymaster, "--sentinel=sentinel-1,sentinel-2,sentinel-3",
+      gosentinel, proxy, "--listen=:6379", "--read-only-listen=:6380", --http=16379, --master=mymaster, "--sentinel=sentinel-1,sentinel-2,sentinel-3",
       --sentinel-pass-file=/run/secrets/password, --master-pass-file=/run/secrets/password]
 
 configs:
@@ -59,11 +59,13 @@ configs:
       #gosentinel requirepass-file /run/secrets/password
       #gosentinel sentinel-pass-file /run/secrets/password
       #gosentinel auth-pass-file mymaster /run/secrets/password
+      #gosentinel sign-hellos-with /run/secrets/password
       #gosentinel http 16379
+      #gosentinel external-replica-address 127.0.0.1:6384
       #gosentinel external-port 26380
-      #gosentinel external-address server-1:6379 127.0.0.1:6381
-      #gosentinel external-address server-2:6379 127.0.0.1:6382
-      #gosentinel external-address server-3:6379 127.0.0.1:6383
+      #gosentinel external-address server-1:6379 127.0.0.1:6380
+      #gosentinel external-address server-2:6379 127.0.0.1:6380
+      #gosentinel external-address server-3:6379 127.0.0.1:6380
       #gosentinel external-address sentinel-1:26379 127.0.0.1:26381
       #gosentinel external-address sentinel-2:26379 127.0.0.1:26382
       #gosentinel external-address sentinel-3:26379 127.0.0.1:26383

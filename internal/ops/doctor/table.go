@@ -65,7 +65,7 @@ var Checks = []Check{
 	{"full-parallel", "All replicas resynchronize concurrently and serve no reads.", (*look).fullParallel},
 	{"proxies", "A proxy does not serve its clients, has no writable master, or reaches too few Sentinels.", (*look).proxies},
 	{"blocking-acl", "A user may run blocking pops through a proxy, but lacks the permissions that keep them connected in a switchover.", (*look).blockingACL},
-	{"proxy-exposure", "A proxy opens a server without a password to the network, which bypasses protected mode.", (*look).proxyExposure},
+	{"proxy-exposure", "A proxy opens a server to the network that has no password and has protected mode turned off.", (*look).proxyExposure},
 	{"save-failing", "A Sentinel cannot save its state.", (*look).saveFailing},
 	{"scripts", "A script is missing, keeps failing or is too slow.", (*look).scripts},
 	{"tilt", "A Sentinel is in TILT mode, or enters it often.", (*look).tilt},

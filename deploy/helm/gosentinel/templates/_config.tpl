@@ -99,7 +99,7 @@ sentinel auth-user {{ $group }} {{ $user }}
 #gosentinel requirepass-file /etc/gosentinel/password
 #gosentinel user-pass-file {{ $user }} /etc/gosentinel/password
 #gosentinel sentinel-pass-file /etc/gosentinel/password
-#gosentinel hello-password-file /etc/gosentinel/password
+#gosentinel sign-hellos-with /etc/gosentinel/password
 #gosentinel auth-pass-file {{ $group }} /etc/gosentinel/password
 {{- end }}
 
