@@ -59,7 +59,7 @@ func (r *release) replaceUser() {
 // Rule: O-111, O-142.
 func (r *release) followAdvice() {
 	const gosentinel = "kubectl exec cache-sentinel-0 -- gosentinel "
-	require.Contains(r.t, r.run(gosentinel+"config set mymaster parallel-syncs 1 --dry-run 2>&1"), "change the Helm chart's values")
+	require.Contains(r.t, r.run(gosentinel+"config set mymaster parallel-syncs 9 --dry-run --force 2>&1"), "Change the Helm chart's values")
 	r.moveMasterTo("cache-server-0")
 	const replica = "cache-server-1"
 	number := strings.TrimPrefix(r.nodeOf(replica), "node")

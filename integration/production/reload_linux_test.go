@@ -15,7 +15,7 @@ func TestApplyReloadsTheSentinels(t *testing.T) {
 	s := newGroup(t)
 	processes, checkConnections := s.onAll(showProcesses), s.holdConnections("mymaster")
 	edit := func(script string) string { return "sed -i '" + script + "' mymaster/sentinel.conf" }
-	s.hosts[0].run("gosentinel config set mymaster down-after-milliseconds 6000 --yes")
+	s.hosts[0].run("gosentinel config set mymaster down-after-milliseconds 6000 --force")
 	out := s.run(edit(`/^sentinel down-after/s/5000/7000/; /^sentinel failover-timeout/d; $a user audit on >secret +ping`), apply)
 	require.Contains(t, out, "reload sentinel.conf")
 	s.run(edit("/^user audit/s/+ping/+info/"), apply)

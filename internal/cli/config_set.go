@@ -28,7 +28,9 @@ func (w *world) configSet() *cobra.Command {
 			"the gosentinel- prefix and the -milliseconds suffix are optional. Give - as a\n" +
 			"password to read it from standard input.\n\n" +
 			"A time without a unit is in milliseconds. An implausible time causes a warning\n" +
-			"and, in a terminal, a prompt.",
+			"and, in a terminal, a prompt.\n\n" +
+			"It refuses to change a group from 'init' or on Kubernetes without --force,\n" +
+			"because a rebuilt host or pod would not have the change.",
 		Example: `  # Change two options
   gosentinel config set mymaster down-after 5s failover-timeout 1m
 
@@ -58,7 +60,7 @@ func (w *world) configSet() *cobra.Command {
 	f := c.Flags()
 	f.BoolVar(&o.Global, "global", false, "change settings that belong to no master")
 	f.BoolVar(&o.DryRun, "dry-run", false, "validate and show the changes without applying them")
-	f.BoolVar(&o.Force, "force", false, "accept a quorum above the number of Sentinels, or a password that is rejected now")
+	f.BoolVar(&o.Force, "force", false, "accept a change that would not last or can lose writes, a quorum above the number of Sentinels, or a password that is rejected now")
 	f.BoolVarP(&yes, "yes", "y", false, "do not prompt before setting an implausible time")
 	w.groupCommand(c, func(ctx context.Context, s *session, _ []string) error {
 		s.interact(&o, yes)

@@ -73,7 +73,10 @@ func (o *change) run(ctx context.Context) (*admin.Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.warnIfManaged(before)
+	err = o.checkManaged(before)
+	if err != nil {
+		return nil, err
+	}
 	err = o.confirmDurations(before)
 	if err != nil {
 		return nil, err
@@ -170,26 +173,38 @@ func (o *change) validate(m *memberSettings) error {
 	return o.checkWait(m, scope == conf.OfClusters)
 }
 
-// warnIfManaged warns if a Sentinel belongs to a group from init or the chart.
+// checkManaged refuses to change a Sentinel that belongs to a group from init or the chart.
 //
 // Rule: O-111.
-func (o *change) warnIfManaged(before []*memberSettings) {
+func (o *change) checkManaged(before []*memberSettings) error {
 	for _, m := range before {
 		if m == nil {
 			continue
 		}
-		if name := m.appliedGroup(); name != "" {
-			o.Warn(fmt.Sprintf("'%[1]s apply' manages the group %[2]s. A value from 'config set' overrides sentinel.conf on the current hosts, "+
-				"even after 'apply', until that setting's line changes, and a new or rebuilt host does not get it. "+
-				"Instead, edit sentinel.conf in the group's directory and run '%[1]s apply DIRECTORY'.", o.Program, name))
-			return
+		objection := m.managedObjection(o.Program)
+		wouldChange := slices.ContainsFunc(o.Assignments, func(a Assignment) bool { return !o.satisfies(m, a) })
+		if objection == "" || !wouldChange {
+			continue
 		}
-		if m.runsOnKubernetes() {
-			o.Warn("This group runs on Kubernetes. A value from 'config set' overrides the configuration in the current pods, " +
-				"and a pod with a new volume does not get it. Instead, change the Helm chart's values, or the manifest.")
-			return
+		if !o.Force {
+			return admin.Refuse("%s. For a temporary change, add --force", objection)
 		}
+		o.Warn(objection + ". Until that setting changes there, the value from 'config set' overrides it.")
+		return nil
 	}
+	return nil
+}
+
+// managedObjection says why a change of m at run time would not last and where to make it, or returns "".
+func (m *memberSettings) managedObjection(program string) string {
+	if name := m.appliedGroup(); name != "" {
+		return fmt.Sprintf("'%[1]s apply' manages the group %[2]s, so a new or rebuilt host would not have the change. "+
+			"Edit sentinel.conf in the group's directory and run '%[1]s apply DIRECTORY'", program, name)
+	}
+	if m.runsOnKubernetes() {
+		return m.Address + " runs on Kubernetes, so a pod with a new volume would not have the change. Change the Helm chart's values, or the manifest"
+	}
+	return ""
 }
 
 // appliedGroup returns the name of the group from init that m belongs to, or "". A Sentinel shows that

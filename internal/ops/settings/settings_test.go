@@ -140,36 +140,43 @@ func TestSetReportsWhatWasApplied(t *testing.T) {
 }
 
 // Rule: O-111.
-func TestSetWarnsInAGroupThatApplyManages(t *testing.T) {
-	for stateFile, want := range map[string]int{
-		"/var/lib/gosentinel/m/state.conf":     1, // from init
-		"/var/lib/gosentinel/state.conf":       0, // from the package
-		"/var/lib/gosentinel/26379/state.conf": 0,
-		"/srv/m/state.conf":                    0,
-		"":                                     0,
+func TestSetRefusesAChangeThatWouldNotLast(t *testing.T) {
+	const pod, apply, helm = "cache-server-0.shop.svc.cluster.local", "run 'gosentinel apply DIRECTORY'", "Helm chart's values"
+	for _, tc := range []struct{ stateFile, host, advice string }{
+		{"/var/lib/gosentinel/m/state.conf", "10.1.0.1", apply}, // from init
+		{"/var/lib/gosentinel/state.conf", "10.1.0.1", ""},      // from the package
+		{"/var/lib/gosentinel/26379/state.conf", "10.1.0.1", ""},
+		{"/srv/m/state.conf", "10.1.0.1", ""},
+		{"", "10.1.0.1", ""},
+		{"/data/state.conf", pod, helm},
+		{"/data/state.conf", "10.1.0.1", ""},
 	} {
-		g, warnings := fake.Start(t, 3, fake.Replies{settings: fake.Settings("name=state-config-file value=" + stateFile)}), ""
-		c, err := parse("down-after 5s")
+		g := fake.Start(t, 3, fake.Replies{
+			settings:            fake.Settings("name=state-config-file value="+tc.stateFile, "master=m name=parallel-syncs value=1 settable=yes"),
+			"sentinel master m": fake.Master("ip=" + tc.host),
+		})
+		set := func(line string, force bool) (warnings string, err error) {
+			c, err := parse(line)
+			require.NoError(t, err)
+			c.Force, c.Warn = force, func(text string) { warnings += text }
+			_, err = Set(t.Context(), g.Client(t), c)
+			return warnings, err
+		}
+		_, err := set("parallel-syncs 1", false)
+		require.NoError(t, err, "it changes nothing")
+		warnings, err := set("down-after 5s", false)
+		require.Empty(t, warnings)
+		if tc.advice == "" {
+			require.NoError(t, err, tc.stateFile)
+			require.Len(t, g.Changes(), 3)
+			continue
+		}
+		fake.RequireError(t, err, admin.Failed, tc.advice)
+		require.Empty(t, g.Changes())
+		warnings, err = set("down-after 5s", true)
 		require.NoError(t, err)
-		c.Warn = func(text string) { warnings += text }
-		_, err = Set(t.Context(), g.Client(t), c)
-		require.NoError(t, err)
-		require.Equal(t, want, strings.Count(warnings, "edit sentinel.conf in the group's directory and run 'gosentinel apply DIRECTORY'"), stateFile)
-		require.Len(t, g.Changes(), 3, "the warning does not stop the change")
-	}
-}
-
-// Rule: O-111.
-func TestSetWarnsOnKubernetes(t *testing.T) {
-	for host, warns := range map[string]bool{"cache-server-0.shop.svc.cluster.local": true, "10.1.0.1": false} {
-		replies := fake.Replies{settings: fake.Settings("name=state-config-file value=/data/state.conf"), "sentinel master m": fake.Master("ip=" + host)}
-		c, err := parse("down-after 5s")
-		require.NoError(t, err)
-		warnings := ""
-		c.Warn = func(text string) { warnings += text }
-		_, err = Set(t.Context(), fake.Start(t, 3, replies).Client(t), c)
-		require.NoError(t, err)
-		require.Equal(t, warns, strings.Contains(warnings, "Helm chart's values"), host)
+		require.Equal(t, 1, strings.Count(warnings, tc.advice))
+		require.Len(t, g.Changes(), 3)
 	}
 }
 
