@@ -111,6 +111,11 @@ func (l *loader) mergeMaster(s *savedState, saved *Master) {
 	m.LeaderEpoch, m.HasLeaderEpoch = max(m.LeaderEpoch, saved.LeaderEpoch), m.HasLeaderEpoch || saved.HasLeaderEpoch
 	if edited, _ := l.addressEdited(s, k); edited && m.excludes(saved) {
 		l.discard("Ignoring the state file's entries for '" + m.Name + "': its servers and Sentinels are not those that the config file lists")
+		// Restarted servers have no replication position, so only the master's name shows which copy is the latest.
+		if addr, ok := m.namesake(saved.Addr); ok && saved.ConfigEpoch > m.ConfigEpoch {
+			m.Addr, m.ConfigEpoch = addr, saved.ConfigEpoch
+			l.notice("Using " + addressList(addr) + " as master '" + m.Name + "' in place of the saved " + addressList(saved.Addr))
+		}
 		return
 	}
 	m.keepLaterMaintenance(&saved.Options)
@@ -148,6 +153,18 @@ func (m *Master) excludes(saved *Master) bool {
 		}
 	}
 	return true
+}
+
+// namesake returns the only listed server whose address differs from addr just in its domain.
+func (m *Master) namesake(addr Endpoint) (Endpoint, bool) {
+	name, _, _ := strings.Cut(lower(addr.Host), ".")
+	matches := slices.DeleteFunc(m.Servers.Endpoints(), func(listed Endpoint) bool {
+		return listed.Port != addr.Port || !strings.HasPrefix(lower(listed.Host), name+".")
+	})
+	if len(matches) != 1 {
+		return Endpoint{}, false
+	}
+	return matches[0], true
 }
 
 // mayShareDomain is false only for two qualified names whose domains differ.
