@@ -45,3 +45,16 @@ func TestExporterReadsNoKeysOnRequest(t *testing.T) {
 	require.Contains(t, server, "name:REDIS_EXPORTER_DISABLE_SCRAPE_ENDPOINT value:true")
 	require.Contains(t, server, "name:REDIS_EXPORTER_DISABLE_EXPORTING_KEY_VALUES value:true")
 }
+
+// Rule: M-32.
+func TestOldExportersAreRefused(t *testing.T) {
+	for _, tag := range []string{"v1.67.0", "v1.101.9-alpine", "1.67.0-debian-12-r0"} {
+		out, err := helm(t, "template cache", "metrics.enabled=true,metrics.image.tag="+tag)
+		require.Error(t, err, tag)
+		require.Contains(t, out, "Set metrics.image.tag=v1.102.0")
+	}
+	for _, tag := range []string{"v1.102.0-alpine", "v2.0.0", "latest"} {
+		rendered(t, "metrics.enabled=true,metrics.image.tag="+tag)
+	}
+	rendered(t, "metrics.image.tag=v1.67.0") // no exporter runs
+}

@@ -48,6 +48,15 @@
 {{- end }}
 {{- end }}
 
+{{- /* An older exporter can ignore the variable that turns off /scrape. --reuse-values keeps an earlier chart's default tag. */}}
+{{- if .Values.metrics.enabled }}
+{{- with regexFind "^v?[0-9]+\\.[0-9]+\\.[0-9]+" (toString (.Values.metrics.image).tag) }}
+{{- if semverCompare "<1.102.0" . }}
+{{- fail (printf "redis_exporter %s can send the release's password to any client of its port. Set metrics.image.tag=v1.102.0 or later, and update metrics.image.digest if you have set it" .) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- /* The remaining checks accept what an installed release already has, so that it can still be upgraded. */}}
 {{- $maxmemory := include "gosentinel.maxmemory" . | int64 }}
 {{- $installedMaxmemory := include "gosentinel.directive" (list (include "gosentinel.installedConfig" (list . "server")) "maxmemory") | int64 }}
