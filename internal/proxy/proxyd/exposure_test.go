@@ -16,8 +16,12 @@ import (
 	"gosentinel/internal/wire/resp"
 )
 
-// serverReplying starts a server that gives each connection the replies to PING and to CONFIG GET.
-func serverReplying(t *testing.T, reply string, setting ...string) netip.AddrPort {
+// serverReplying starts a server that gives each connection the replies to PING and to the commands that follow.
+func serverReplying(t *testing.T, replies ...string) netip.AddrPort {
+	return serverChoosing(t, func() []string { return replies })
+}
+
+func serverChoosing(t *testing.T, replies func() []string) netip.AddrPort {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { listener.Close() })
@@ -27,10 +31,8 @@ func serverReplying(t *testing.T, reply string, setting ...string) netip.AddrPor
 			if err != nil {
 				return
 			}
-			_, _ = io.ReadFull(conn, resp.AppendCommand(nil, "PING")) // the client sees any failure
-			_, _ = io.WriteString(conn, reply)
-			for _, text := range setting {
-				_, _ = io.ReadFull(conn, resp.AppendCommand(nil, "CONFIG", "GET", "protected-mode"))
+			for _, text := range replies() {
+				_, _ = conn.Read(make([]byte, 1024)) // the client sees any failure
 				_, _ = io.WriteString(conn, text)
 			}
 			conn.Close()
@@ -45,16 +47,36 @@ func protectedMode(value string) string {
 
 // Rule: P-94.
 func TestProtectionFollowsTheServer(t *testing.T) {
-	k := &keys{}
+	k := &keys{networkSource: func(netip.Addr) net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }}
 	k.now.Store(&configs{})
+	bound := func(version, bind string) netip.AddrPort {
+		return serverReplying(t, "+PONG\r\n", protectedMode("yes"), "+redis_version:"+version+"\r\n", string(resp.AppendCommand(nil, "bind", bind)))
+	}
+	// Every second connection is the one from the network source.
+	withoutConfig := func(toRemoteClient string) netip.AddrPort {
+		connections := 0
+		return serverChoosing(t, func() []string {
+			connections++
+			if connections%2 == 0 {
+				return []string{toRemoteClient}
+			}
+			return []string{"+PONG\r\n", "-ERR unknown command\r\n"}
+		})
+	}
 	cache := &protections{keys: k}
 	for server, want := range map[netip.AddrPort]engine.Protection{
-		serverReplying(t, "+PONG\r\n", protectedMode("yes")):       engine.Protected,
-		serverReplying(t, "-LOADING x\r\n", protectedMode("yes")):  engine.Protected,
-		serverReplying(t, "+PONG\r\n", "-ERR unknown command\r\n"): engine.Protected,
-		serverReplying(t, "+PONG\r\n", protectedMode("no")):        engine.Unprotected,
-		serverReplying(t, "-NOAUTH x\r\n"):                         engine.Unprotected,
-		serverReplying(t, "-BUSY x\r\n"):                           engine.ProtectionUnknown,
+		serverReplying(t, "+PONG\r\n", protectedMode("yes")):      engine.Protected,
+		serverReplying(t, "-LOADING x\r\n", protectedMode("yes")): engine.Protected,
+		withoutConfig("-DENIED x\r\n"):                            engine.Protected,
+		withoutConfig("+PONG\r\n"):                                engine.Unprotected,
+		bound("6.2.0", "127.0.0.1 10.0.0.1"):                      engine.Unprotected,
+		bound("6.2.0", "*"):                                       engine.Unprotected,
+		bound("6.2.0", "127.0.0.1 -::1"):                          engine.Protected,
+		bound("6.2.0", ""):                                        engine.Protected,
+		bound("7.0.0", "* -::*"):                                  engine.Protected,
+		serverReplying(t, "+PONG\r\n", protectedMode("no")):       engine.Unprotected,
+		serverReplying(t, "-NOAUTH x\r\n"):                        engine.Unprotected,
+		serverReplying(t, "-BUSY x\r\n"):                          engine.ProtectionUnknown,
 	} {
 		state, _ := k.queryProtection(t.Context(), server)
 		require.Equal(t, want, state)

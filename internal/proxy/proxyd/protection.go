@@ -3,7 +3,9 @@ package proxyd
 import (
 	"context"
 	"crypto/tls"
+	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -11,6 +13,8 @@ import (
 
 	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/proxy/sockets"
+	"gosentinel/internal/wire/reply"
+	"gosentinel/internal/wire/resp"
 )
 
 // protectionRetry is how soon a server that keeps remote clients out is queried again.
@@ -74,21 +78,70 @@ func (k *keys) queryProtection(ctx context.Context, server netip.AddrPort) (stat
 	defer conn.Close()
 	c := &asker{conn: conn, patience: nodeTimeout}
 	ping, _ := c.do("PING") // an error reply is a result too
-	switch code, _, _ := strings.Cut(ping.Str, " "); code {
-	case "NOAUTH":
+	if strings.HasPrefix(ping.Str, "NOAUTH") {
 		return engine.Unprotected, false
-	case "PONG", "NOPERM", "LOADING", "MASTERDOWN":
-	default:
+	}
+	if !servesWithoutLogin(ping) {
 		return engine.ProtectionUnknown, false
 	}
 	setting, _ := c.do("CONFIG", "GET", "protected-mode")
 	switch {
-	case len(setting.Elems) == 2 && setting.Elems[1].Str == "no":
-		return engine.Unprotected, true
 	case len(setting.Elems) == 2:
-		return engine.Protected, false
+		isOpen = setting.Elems[1].Str == "no" || isOpenThroughBind(c)
 	case strings.HasPrefix(setting.Str, "NOPERM"), strings.HasPrefix(setting.Str, "ERR unknown"):
-		return engine.Protected, false // the servers' default, where CONFIG is not available
+		isOpen = k.admitsNetworkSource(ctx, server)
+	default:
+		return engine.ProtectionUnknown, false
 	}
-	return engine.ProtectionUnknown, false
+	if isOpen {
+		return engine.Unprotected, true
+	}
+	return engine.Protected, false
+}
+
+// servesWithoutLogin reports whether a reply to PING shows that the server has admitted the client.
+func servesWithoutLogin(ping resp.Value) bool {
+	code, _, _ := strings.Cut(ping.Str, " ")
+	return slices.Contains([]string{"PONG", "NOPERM", "LOADING", "MASTERDOWN"}, code)
+}
+
+// isOpenThroughBind reports whether the server is a Redis 6 that listens on the network. In that
+// version, any bind line turns protected mode off.
+func isOpenThroughBind(c *asker) bool {
+	info, err := c.do("INFO", "server")
+	if err != nil || !strings.HasPrefix(reply.InfoFields(info.Str)["redis_version"], "6.") {
+		return false
+	}
+	setting, _ := c.do("CONFIG", "GET", "bind") // without a reply, the server counts as protected
+	return slices.ContainsFunc(strings.Fields(reply.FieldsOf(setting)["bind"]), func(word string) bool {
+		ip, err := netip.ParseAddr(strings.TrimPrefix(word, "-"))
+		return strings.HasSuffix(word, "*") || (err == nil && !ip.IsLoopback())
+	})
+}
+
+// admitsNetworkSource tests the protected mode of a server that hides CONFIG. Other servers are not
+// tested like this, because each refusal counts in their rejected_connections.
+func (k *keys) admitsNetworkSource(ctx context.Context, server netip.AddrPort) bool {
+	source := k.networkSource(server.Addr())
+	if source == nil {
+		return false
+	}
+	conn, err := dialFrom(ctx, source, server.String(), k.forClients(server), nodeTimeout)
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	ping, _ := (&asker{conn: conn, patience: nodeTimeout}).do("PING") // an error reply is a result too
+	return servesWithoutLogin(ping)
+}
+
+func networkSource(server netip.Addr) net.Addr {
+	own, _ := net.InterfaceAddrs() // without an address, the server counts as protected
+	for _, address := range own {
+		prefix, err := netip.ParsePrefix(address.String())
+		if err == nil && prefix.Addr().IsGlobalUnicast() && prefix.Addr().Is4() == server.Is4() {
+			return &net.TCPAddr{IP: prefix.Addr().AsSlice()}
+		}
+	}
+	return nil
 }

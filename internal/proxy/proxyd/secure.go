@@ -24,6 +24,8 @@ type keys struct {
 	gate  *certificateGate            // nil if the client certificate is the proxy's own
 
 	sentinels redial.Dialer
+	// networkSource returns an address of this host that a loopback server takes for a remote one, or nil.
+	networkSource func(server netip.Addr) net.Addr
 }
 
 // configs are for each kind of connection; nil is for plain ones.
@@ -108,7 +110,12 @@ func (k *keys) dialSentinel(ctx context.Context, addr string) (net.Conn, error) 
 // dial connects to a server, with TLS if config is not nil. The handshake has its own timeout,
 // because it waits for the server's event loop, while the host's kernel accepts the connection.
 func (k *keys) dial(ctx context.Context, addr string, config *tls.Config, timeout time.Duration) (net.Conn, error) {
-	dialer := net.Dialer{Timeout: min(timeout, secureTimeout)}
+	return dialFrom(ctx, nil, addr, config, timeout)
+}
+
+// dialFrom lets the kernel choose the source address if source is nil.
+func dialFrom(ctx context.Context, source net.Addr, addr string, config *tls.Config, timeout time.Duration) (net.Conn, error) {
+	dialer := net.Dialer{Timeout: min(timeout, secureTimeout), LocalAddr: source}
 	conn, err := dialer.DialContext(ctx, "tcp", addr)
 	if err != nil || config == nil {
 		return conn, err
