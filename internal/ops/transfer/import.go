@@ -259,7 +259,7 @@ func (i *Importer) Finish(ctx context.Context) error {
 	}
 	complete := i.isComplete()
 	if !complete {
-		err := inOrder(func() error { return i.checkSource(ctx, i.source, i.options) }, i.checkHistory, func() error { return i.checkApplied(ctx) })
+		err := inOrder(func() error { return i.checkSource(ctx, i.source, i.options) }, i.checkHistory, func() error { return i.checkApplied(ctx) }, i.checkRoom)
 		if err != nil {
 			return err
 		}

@@ -127,3 +127,18 @@ func (i *Importer) skippedCommands(ctx context.Context, s *server, before mark) 
 	// Extra errors excuse nothing here, because a source can have commands that the group does not know.
 	return rejected - failed.SharedWith(source.failed), err
 }
+
+// checkRoom refuses to open a group that would reject every write. The master ignores maxmemory while
+// it follows the source, so the data can outgrow that limit during the import.
+//
+// Rule: M-43.
+func (i *Importer) checkRoom() error {
+	master := i.master()
+	limit := master.info.Number("maxmemory")
+	if limit == 0 || master.info["maxmemory_policy"] != "noeviction" || master.dataMemory() <= limit {
+		return nil
+	}
+	return fmt.Errorf("too little memory: the data needs %s, and %s may use %s, so it would reject writes; "+
+		"delete keys on the source, or run the command with --abort, raise maxmemory and import again",
+		Megabytes(master.dataMemory()), master.address, Megabytes(limit))
+}

@@ -132,6 +132,20 @@ func TestImportKeepsItsCopyWhenTheSourceRestartsEmpty(t *testing.T) {
 }
 
 // Rule: M-43.
+func TestImportDoesNotOpenAFullGroup(t *testing.T) {
+	l := newGroup(t, 0, "maxmemory 8mb")
+	old := l.start("old", "repl-diskless-sync-delay 0")
+	source := Source{Address: old.Addr()}
+	l.imports(source, start)
+	old.do("SETRANGE", "large", "10000000", "x")
+	l.until(func() bool { return len(l.master().keys()) == 1 })
+	l.refusesImport("would reject writes", source, finish)
+	old.do("SET", "large", "x")
+	l.until(func() bool { return l.master().do("STRLEN", "large").Int == 1 })
+	require.Equal(t, Finished, l.imports(source, finish).State)
+}
+
+// Rule: M-43.
 func TestImportFromASourceThatRefusesNewUsers(t *testing.T) {
 	l := newGroup(t, 0)
 	old := l.start("old", "user default on nopass ~* &* +@all -acl", "repl-diskless-sync-delay 0")
