@@ -2,6 +2,7 @@ package integration
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -68,7 +70,7 @@ func TestStartsAgainstTheOriginal(t *testing.T) {
 				want = rows.apply(o, want, talk{})
 				applying.Unlock()
 				is := startUp(t, fixture.Programs.Ours, c, all.Files)
-				want = maskEchoedLine(want, is)
+				want = withoutRepeatedPassword(maskEchoedLine(want, is), is)
 				if want != is && !hasUnknownDirective(c, want) && !emptyHost.MatchString(want) {
 					t.Errorf("-config-seed %d\n%q %q\n%s", s, c.In, c.Args, lineDiff(want, is))
 				}
@@ -108,6 +110,23 @@ func maskEchoedLine(redis, gosentinel string) string {
 		return redis
 	}
 	return strings.Replace(redis, quoted[0], maskedRule, 1)
+}
+
+var requirePassLine = regexp.MustCompile(`(?m)^file requirepass (".*")$`)
+
+// withoutRepeatedPassword drops Redis's `user default` line if it has exactly the password of requirepass, or
+// the nopass that requirepass overrides, and gosentinel has written no such line (C-82).
+func withoutRepeatedPassword(redis, gosentinel string) string {
+	found := requirePassLine.FindStringSubmatch(redis)
+	if found == nil || strings.Contains(gosentinel, "file user default ") {
+		return redis
+	}
+	pass, err := strconv.Unquote(found[1])
+	if err != nil {
+		return redis
+	}
+	line := fmt.Sprintf("\nfile user default on #%x ~* &* <rules>", sha256.Sum256([]byte(pass)))
+	return strings.NewReplacer(line, "", "\nfile user default on nopass sanitize-payload ~* &* <rules>", "").Replace(redis)
 }
 
 // emptyHost matches the line that Redis writes for an instance whose name does not

@@ -90,7 +90,7 @@ func startSecured(t *testing.T, server testbed.Programs, lines ...string) *deplo
 		h.write(sentinelUsersFile, guide.block(sentinelSection, "acl"))
 		h.run(guide.block("Passwords in files", "sh"))
 	}
-	d.startServers(tls, guide.block(serverSection, "conf"))
+	d.startServers(tls, guide.block(serverSection, "conf"), "save 3600 1") // maintenance needs persistence
 	for _, h := range d.hosts {
 		h.writeSecuredSentinel(lines...)
 		h.run("gosentinel check-config " + sentinelConf)

@@ -79,9 +79,11 @@ func TestComposeCommands(t *testing.T) {
 // and the right ones. published maps each of them to the container's address.
 func discoverFromHost(t *testing.T, published map[string]string) {
 	fixture.Until(t, patience, func() error {
+		// The proxy's read-only endpoint stands for both replicas.
+		count := map[string]int{"REPLICAS": 1, "SENTINELS": 2}
 		for list, role := range map[string]string{"REPLICAS": "slave", "SENTINELS": "sentinel"} {
 			v, err := testbed.Do(published["127.0.0.1:26381"], "secret", "SENTINEL", list, "mymaster")
-			if err != nil || len(v.Elems) != 2 {
+			if err != nil || len(v.Elems) != count[list] {
 				return fmt.Errorf("SENTINEL %s lists %d: %v", list, len(v.Elems), err)
 			}
 			for _, row := range v.Elems {
@@ -95,6 +97,7 @@ func discoverFromHost(t *testing.T, published map[string]string) {
 		if err != nil {
 			return err
 		}
+		require.Equal(t, "127.0.0.1:6380", reply.FieldsOf(v).Address(), "the master's address is the proxy's")
 		_, err = testbed.Do(published[reply.FieldsOf(v).Address()], "secret", "SET", "greeting", "hello")
 		return err
 	})
