@@ -2,6 +2,7 @@ package proxyd
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -45,30 +46,50 @@ func protectedMode(value string) string {
 	return string(resp.AppendCommand(nil, "protected-mode", value))
 }
 
+func serverInfo(version, runID string) string {
+	text := "redis_version:" + version + "\r\nrun_id:" + runID + "\r\n"
+	return fmt.Sprintf("$%d\r\n%s\r\n", len(text), text)
+}
+
+// Redis 6 with "bind 127.0.0.1" admits every source address that reaches it.
+//
+// Rule: P-94.
+func TestRedis6OnLoopbackIsProtectedWithoutConfig(t *testing.T) {
+	k := &keys{networkAddresses: func(netip.Addr) []netip.Addr { return []netip.Addr{netip.MustParseAddr("127.0.0.2")} }}
+	k.now.Store(&configs{})
+	server := serverReplying(t, "+PONG\r\n", "-ERR unknown command\r\n", serverInfo("6.2.0", "a"))
+	state, _ := k.queryProtection(t.Context(), server)
+	require.Equal(t, engine.Protected, state)
+}
+
 // Rule: P-94.
 func TestProtectionFollowsTheServer(t *testing.T) {
-	k := &keys{networkSource: func(netip.Addr) net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }}
+	k := &keys{networkAddresses: func(server netip.Addr) []netip.Addr { return []netip.Addr{server} }}
 	k.now.Store(&configs{})
 	bound := func(version, bind string) netip.AddrPort {
-		return serverReplying(t, "+PONG\r\n", protectedMode("yes"), "+redis_version:"+version+"\r\n", string(resp.AppendCommand(nil, "bind", bind)))
+		return serverReplying(t, "+PONG\r\n", protectedMode("yes"), serverInfo(version, "a"), string(resp.AppendCommand(nil, "bind", bind)))
 	}
 	// Every second connection is the one from the network source.
-	withoutConfig := func(toRemoteClient string) netip.AddrPort {
+	withoutConfig := func(info, toRemoteClient string) netip.AddrPort {
 		connections := 0
 		return serverChoosing(t, func() []string {
 			connections++
 			if connections%2 == 0 {
 				return []string{toRemoteClient}
 			}
-			return []string{"+PONG\r\n", "-ERR unknown command\r\n"}
+			return []string{"+PONG\r\n", "-ERR unknown command\r\n", info}
 		})
 	}
+	redis6, redis7 := serverInfo("6.2.0", "a"), serverInfo("7.0.0", "a")
 	cache := &protections{keys: k}
 	for server, want := range map[netip.AddrPort]engine.Protection{
 		serverReplying(t, "+PONG\r\n", protectedMode("yes")):      engine.Protected,
 		serverReplying(t, "-LOADING x\r\n", protectedMode("yes")): engine.Protected,
-		withoutConfig("-DENIED x\r\n"):                            engine.Protected,
-		withoutConfig("+PONG\r\n"):                                engine.Unprotected,
+		withoutConfig(redis6, redis6):                             engine.Unprotected,
+		withoutConfig(redis6, serverInfo("6.2.0", "another")):     engine.Protected,
+		withoutConfig(redis6, "-DENIED x\r\n"):                    engine.Protected,
+		withoutConfig(redis7, "-DENIED x\r\n"):                    engine.Protected,
+		withoutConfig(redis7, "+PONG\r\n"):                        engine.Unprotected,
 		bound("6.2.0", "127.0.0.1 10.0.0.1"):                      engine.Unprotected,
 		bound("6.2.0", "*"):                                       engine.Unprotected,
 		bound("6.2.0", "127.0.0.1 -::1"):                          engine.Protected,

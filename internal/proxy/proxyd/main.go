@@ -207,7 +207,7 @@ func newServer(ctx context.Context, set *Settings, from *former, log *slog.Logge
 	if err != nil {
 		return nil, err
 	}
-	s := &server{id: rand.Text()[:8], set: *set, log: log, keys: &keys{networkSource: networkSource}, doors: doors{}, successors: make(chan successor), child: set.Parent != nil, told: map[string]string{}}
+	s := &server{id: rand.Text()[:8], set: *set, log: log, keys: &keys{networkAddresses: networkAddresses}, doors: doors{}, successors: make(chan successor), child: set.Parent != nil, told: map[string]string{}}
 	s.keys.now.Store(configs)
 	s.keys.login.Store(set.serverLogin())
 	if set.BorrowedCertificate {

@@ -89,7 +89,7 @@ func (k *keys) queryProtection(ctx context.Context, server netip.AddrPort) (stat
 	case len(setting.Elems) == 2:
 		isOpen = setting.Elems[1].Str == "no" || isOpenThroughBind(c)
 	case strings.HasPrefix(setting.Str, "NOPERM"), strings.HasPrefix(setting.Str, "ERR unknown"):
-		isOpen = k.admitsNetworkSource(ctx, server)
+		isOpen = k.admitsNetworkClients(ctx, server, c)
 	default:
 		return engine.ProtectionUnknown, false
 	}
@@ -108,8 +108,7 @@ func servesWithoutLogin(ping resp.Value) bool {
 // isOpenThroughBind reports whether the server is a Redis 6 that listens on the network. In that
 // version, any bind line turns protected mode off.
 func isOpenThroughBind(c *asker) bool {
-	info, err := c.do("INFO", "server")
-	if err != nil || !strings.HasPrefix(reply.InfoFields(info.Str)["redis_version"], "6.") {
+	if redis6RunID(c) == "" {
 		return false
 	}
 	setting, _ := c.do("CONFIG", "GET", "bind") // without a reply, the server counts as protected
@@ -119,29 +118,52 @@ func isOpenThroughBind(c *asker) bool {
 	})
 }
 
-// admitsNetworkSource tests the protected mode of a server that hides CONFIG. Other servers are not
-// tested like this, because each refusal counts in their rejected_connections.
-func (k *keys) admitsNetworkSource(ctx context.Context, server netip.AddrPort) bool {
-	source := k.networkSource(server.Addr())
-	if source == nil {
-		return false
+// redis6RunID returns the server's run ID if it reports version 6, or "".
+func redis6RunID(c *asker) string {
+	info, _ := c.do("INFO", "server") // an error reply has no fields
+	fields := reply.InfoFields(info.Str)
+	if !strings.HasPrefix(fields["redis_version"], "6.") {
+		return ""
 	}
-	conn, err := dialFrom(ctx, source, server.String(), k.forClients(server), nodeTimeout)
-	if err != nil {
-		return false
-	}
-	defer conn.Close()
-	ping, _ := (&asker{conn: conn, patience: nodeTimeout}).do("PING") // an error reply is a result too
-	return servesWithoutLogin(ping)
+	return fields["run_id"]
 }
 
-func networkSource(server netip.Addr) net.Addr {
+// admitsNetworkClients tests the protected mode of a server that hides CONFIG. Other servers are not
+// tested like this, because each refusal counts in their rejected_connections.
+func (k *keys) admitsNetworkClients(ctx context.Context, server netip.AddrPort, local *asker) bool {
+	sources := k.networkAddresses(server.Addr())
+	if len(sources) == 0 {
+		return false
+	}
+	probe := func(source netip.Addr, target netip.AddrPort, isAdmitted func(*asker) bool) bool {
+		conn, err := dialFrom(ctx, &net.TCPAddr{IP: source.AsSlice()}, target.String(), k.forClients(server), nodeTimeout)
+		if err != nil {
+			return false
+		}
+		defer conn.Close()
+		return isAdmitted(&asker{conn: conn, patience: nodeTimeout})
+	}
+	runID := redis6RunID(local)
+	if runID == "" {
+		return probe(sources[0], server, func(c *asker) bool {
+			ping, _ := c.do("PING") // an error reply is a result too
+			return servesWithoutLogin(ping)
+		})
+	}
+	// With "bind 127.0.0.1", Redis 6 admits any source address, although no other host can reach it.
+	// Another process can have the same port on a network address, so the run ID must match.
+	return slices.ContainsFunc(sources, func(source netip.Addr) bool {
+		return probe(source, netip.AddrPortFrom(source, server.Port()), func(c *asker) bool { return redis6RunID(c) == runID })
+	})
+}
+
+func networkAddresses(server netip.Addr) (found []netip.Addr) {
 	own, _ := net.InterfaceAddrs() // without an address, the server counts as protected
 	for _, address := range own {
 		prefix, err := netip.ParsePrefix(address.String())
 		if err == nil && prefix.Addr().IsGlobalUnicast() && prefix.Addr().Is4() == server.Is4() {
-			return &net.TCPAddr{IP: prefix.Addr().AsSlice()}
+			found = append(found, prefix.Addr())
 		}
 	}
-	return nil
+	return found
 }

@@ -24,8 +24,8 @@ type keys struct {
 	gate  *certificateGate            // nil if the client certificate is the proxy's own
 
 	sentinels redial.Dialer
-	// networkSource returns an address of this host that a loopback server takes for a remote one, or nil.
-	networkSource func(server netip.Addr) net.Addr
+	// networkAddresses returns the addresses of this host that a loopback server takes for remote ones.
+	networkAddresses func(server netip.Addr) []netip.Addr
 }
 
 // configs are for each kind of connection; nil is for plain ones.
