@@ -78,7 +78,7 @@ func (h *faultyHost) killMasterInMaintenance() {
 	g.writing.Lock()
 	defer g.writing.Unlock()
 	h.admin("SAVE")
-	require.NoError(g.t, g.runAsAdmin("maintenance on "+site.Name))
+	require.NoError(g.t, g.runAsAdmin("maintenance on --force "+site.Name)) // that snapshot is its only persistence
 	h.killServer()
 	g.afterRepair = func() { require.NoError(g.t, g.runAsAdmin("maintenance off "+site.Name)) }
 }
