@@ -163,6 +163,7 @@ func TestOneMasterIntoThreeShardsIntoFour(t *testing.T) {
 func (c sharded) savesALostShard() {
 	c.master(2).Kill()
 	_, advice, _ := strings.Cut(string(c.expect(5, "from 2 shards(?s).*lacks the slots", "backup", c.bed.Dir, "--max-pause", "20s")), "run on its host: gosentinel ")
+	advice, _, _ = strings.Cut(advice, "\n")
 	save := exec.Command(c.bed.Programs.Ours, append(strings.Fields(advice), "--sentinel", c.Sentinels[0].Addr())...)
 	save.Dir = c.bed.Dir
 	out, err := save.CombinedOutput()
