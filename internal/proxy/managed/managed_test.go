@@ -42,3 +42,11 @@ func TestRefusalSaysWhereToMakeTheChange(t *testing.T) {
 	require.Contains(t, Helm.Judge([]Setting{{keyspaceEvents, "Egx"}}, nil), "'helm upgrade' to set 'notify-keyspace-events Egx'")
 	require.NotContains(t, Helm.Judge([]Setting{{"requirepass", "hunter2"}}, nil), "hunter2")
 }
+
+// Rule: P-120.
+func TestOnlyManagedConfigurationIsGuarded(t *testing.T) {
+	require.True(t, Apply.Guards("acl|deluser"))
+	require.True(t, Helm.Guards("config|set"))
+	require.False(t, Helm.Guards("config|get"))
+	require.False(t, Operator.Guards("config|set"))
+}
