@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -135,7 +136,7 @@ func (l *loader) mergeMaster(s *savedState, saved *Master) {
 	m.AdoptedFrom = saved.AdoptedFrom
 }
 
-// excludes reports whether m lists its servers and Sentinels, and the saved ones are all in other domains.
+// excludes reports whether m lists its servers and Sentinels, and the saved ones are all in other domains or chart releases.
 // The state then comes from a copy of another group's volume. The list of Sentinels still gives the majority.
 //
 // Rule: M-150.
@@ -148,23 +149,44 @@ func (m *Master) excludes(saved *Master) bool {
 		known = append(known, peer.Addr)
 	}
 	for _, listed := range slices.Concat(m.Servers.Endpoints(), m.Peers.Endpoints()) {
-		if slices.ContainsFunc(known, listed.mayShareDomain) {
+		if slices.ContainsFunc(known, listed.mayShareGroup) {
 			return false
 		}
 	}
 	return true
 }
 
-// namesake returns the only listed server whose address differs from addr just in its domain.
+// namesake returns the only listed server whose address differs from addr just in its domain or its chart release.
 func (m *Master) namesake(addr Endpoint) (Endpoint, bool) {
-	name, _, _ := strings.Cut(lower(addr.Host), ".")
+	_, member := addr.releaseAndMember()
 	matches := slices.DeleteFunc(m.Servers.Endpoints(), func(listed Endpoint) bool {
-		return listed.Port != addr.Port || !strings.HasPrefix(lower(listed.Host), name+".")
+		_, listedMember := listed.releaseAndMember()
+		return listed.Port != addr.Port || listedMember != member
 	})
 	if len(matches) != 1 {
 		return Endpoint{}, false
 	}
 	return matches[0], true
+}
+
+// chartPod matches the names that the Helm chart gives its pods.
+var chartPod = regexp.MustCompile(`^([^.]+)-((?:server|sentinel)-[0-9]+)\.[^.]+\.svc\.`)
+
+// releaseAndMember splits a pod's name, such as cache-server-1.shop.svc.cluster.local, into cache and
+// server-1. Any other host has no release, and its member is the first label of its name.
+func (e Endpoint) releaseAndMember() (release, member string) {
+	if parts := chartPod.FindStringSubmatch(lower(e.Host)); parts != nil {
+		return parts[1], parts[2]
+	}
+	member, _, _ = strings.Cut(lower(e.Host), ".")
+	return "", member
+}
+
+// mayShareGroup is false only for names in different domains, and for pods of different chart releases.
+func (e Endpoint) mayShareGroup(other Endpoint) bool {
+	a, _ := e.releaseAndMember()
+	b, _ := other.releaseAndMember()
+	return e.mayShareDomain(other) && (a == "" || b == "" || a == b)
 }
 
 // mayShareDomain is false only for two qualified names whose domains differ.
