@@ -51,6 +51,7 @@ var ownValues = map[string]func(s *State) []string{
 	ownExternalAddress:  externalAddressLines,
 	ownExternalReplicas: externalReplicaLines,
 	ownExternalPort:     func(s *State) []string { return sizeWords(int64(s.ExternalPort)) },
+	ownTranslatedUser:   func(s *State) []string { return wordIfSet(s.TranslatedUser) },
 	"hello-auth":        func(s *State) []string { return []string{cmp.Or(s.HelloAuth, AuthOff)} },
 	"history":           func(s *State) []string { return []string{cmp.Or(s.History, "yes")} },
 	"history-size":      func(s *State) []string { return sizeWords(s.HistorySize) },

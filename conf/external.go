@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -13,6 +14,7 @@ const (
 	ownExternalPort     = "external-port"
 	ownExternalAddress  = "external-address"
 	ownExternalReplicas = "external-replica-address"
+	ownTranslatedUser   = "translate-for-user"
 )
 
 func setExternalPort(s *State, value string) string {
@@ -21,6 +23,11 @@ func setExternalPort(s *State, value string) string {
 		return "external-port must be a number from 1 to 65535, or 0 for none"
 	}
 	s.ExternalPort = int(port)
+	return ""
+}
+
+func setTranslatedUser(s *State, value string) string {
+	s.TranslatedUser = value
 	return ""
 }
 
@@ -68,11 +75,15 @@ func externalAddressLines(s *State) (lines []string) {
 // Rule: K-2.29.
 func (l *loader) checkExternal() error {
 	s := &l.cfg.State
-	if s.ExternalPort == 0 && len(s.ExternalAddresses) == 0 {
+	if s.ExternalPort == 0 && len(s.ExternalAddresses) == 0 && s.TranslatedUser == "" {
 		return nil
 	}
 	l.cfg.apply(l.vals)
 	switch {
+	case s.TranslatedUser != "" && len(s.ExternalAddresses) == 0:
+		return l.rejectOwn(ownTranslatedUser, ownTranslatedUser+" needs external-address lines, or its clients would find no master")
+	case s.TranslatedUser == cmp.Or(s.SentinelUser, "default"):
+		return l.rejectOwn(ownTranslatedUser, "the Sentinels log in to each other as '"+s.TranslatedUser+"' and need the real addresses; give them another sentinel-user")
 	case s.ExternalPort == 0:
 		name := ownExternalAddress
 		if len(externalAddressLines(s)) == 0 {

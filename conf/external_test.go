@@ -24,6 +24,10 @@ func TestExternalSettings(t *testing.T) {
 		"#gosentinel external-port 26379\n": "must differ from port and tls-port",
 		"#gosentinel external-port 65536\n": "from 1 to 65535",
 
+		port + "#gosentinel translate-for-user app\n":                                   "needs external-address lines",
+		port + address + "#gosentinel translate-for-user default\n":                     "give them another sentinel-user",
+		port + address + "#gosentinel translate-for-user a\nsentinel sentinel-user a\n": "give them another sentinel-user",
+
 		port + "#gosentinel external-address a:1 b\n": "two <host>:<port> addresses, or two hosts",
 		port + "#gosentinel external-address a:1\n":   "expected external-address <internal address>",
 	} {

@@ -91,6 +91,7 @@ var ownSettings = map[string]ownSetting{
 	ownExternalAddress:  {2, setExternalAddress},
 	ownExternalReplicas: one(setExternalReplicas),
 	ownExternalPort:     one(setExternalPort),
+	ownTranslatedUser:   one(setTranslatedUser),
 	"hello-secret":      one(setHelloSecret),
 	"hello-auth":        oneOf(func(s *State) *string { return &s.HelloAuth }, AuthOff, AuthWatch, AuthRequire),
 	"history":           optionalFile(func(s *State) *string { return &s.History }, "yes", "no"),

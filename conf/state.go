@@ -78,6 +78,8 @@ type State struct {
 	// ExternalAddresses maps an internal host:port, or host, to the external one. The keys are
 	// in lower case, with IP addresses in their canonical form.
 	ExternalAddresses map[string]string
+	// TranslatedUser gets the external addresses on the main port too; "" = no user.
+	TranslatedUser string
 }
 
 // AllMasters are the masters, and those that stand for the shards of clusters.

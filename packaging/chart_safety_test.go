@@ -15,6 +15,7 @@ func TestSentinelClientsAreSentToTheProxies(t *testing.T) {
 		"external-address cache-server-2.shop.svc.cluster.local:6379 cache.shop.svc.cluster.local:6379",
 		"external-replica-address cache-read-only.shop.svc.cluster.local:6379",
 		"external-address cache-sentinel-2.shop.svc.cluster.local:26379 cache-sentinel-2.shop.svc.cluster.local:26380",
+		"translate-for-user default",
 		"sign-hellos-with /etc/gosentinel/password",
 	} {
 		require.Contains(t, config, "\n#gosentinel "+line+"\n")

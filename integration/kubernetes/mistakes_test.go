@@ -36,6 +36,9 @@ func mistakes(t *testing.T) {
 	r.install("--set server.image.tag=test-8,podAntiAffinityPreset=hard")
 	r.settle(3)
 	r.until("kubectl exec cache-sentinel-0 -- gosentinel doctor --fail-on info", `(?m)^0 findings`)
+	for _, sentinel := range []string{"cache-sentinel", "cache-sentinel-1"} {
+		require.Regexp(t, `^cache\.`, r.run(throughService(sentinel+" -p 26379", "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster")), "applications get the proxies")
+	}
 	r.upgrade("global.storageClass=ignored") // it applies only at installation
 	r.fails("set fullnameOverride=cache", "helm upgrade cache $chart --reuse-values --set fullnameOverride=other")
 	r.fails("persistence.enabled cannot change", "helm upgrade cache $chart --reuse-values --set persistence.enabled=false")

@@ -162,7 +162,7 @@ func (s *startup) connect(p *service, table *command.Table, users *acl.Users, ma
 	options.Settings = func(args [][]byte) resp.Value { return p.node.settings(core, args) }
 	options.Reloader = newReloader(p, core, table)
 	options.SaveUsers = s.conf.State.StateFile != "" && s.set.ACLFile == ""
-	options.External = s.conf.State.ExternalAddresses
+	options.External, options.TranslatedUser = s.conf.State.ExternalAddresses, s.conf.State.TranslatedUser
 	options.MaxClients = maxClients
 	options.FileLimit = process.OpenFileLimit
 	options.ACLFile = s.absolute(s.set.ACLFile)

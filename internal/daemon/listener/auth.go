@@ -125,7 +125,7 @@ func helloCommand(c *client, _ *command.Command, args [][]byte) {
 	}
 	c.mu.Lock()
 	if named {
-		c.info.name = string(name)
+		c.setName(string(name))
 	}
 	c.info.proto = proto
 	c.mu.Unlock()

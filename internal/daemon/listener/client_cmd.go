@@ -45,7 +45,7 @@ func clientSetName(c *client, _ *command.Command, args [][]byte) {
 		return
 	}
 	c.mu.Lock()
-	c.info.name = string(args[2])
+	c.setName(string(args[2]))
 	c.mu.Unlock()
 	c.say(resp.OK)
 }

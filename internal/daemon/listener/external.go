@@ -19,9 +19,24 @@ const maxExternalRequest = 1 << 20
 // Rule: K-2.29.
 func (s *Server) ServeExternal(ln net.Listener) error { return s.accept(ln, true) }
 
+// seesExternalAddresses reports whether discovery and events are translated for this client.
+// gosentinel's own programs always get the real addresses on the main port, because they must reach the servers.
+//
+// Rule: K-2.29.
+func (c *client) seesExternalAddresses() bool {
+	if c.external {
+		return true
+	}
+	user := c.s.o.TranslatedUser
+	return user != "" && c.user.Load().name == user && !c.isOwnProgram.Load()
+}
+
 // handlerOf returns the handler of a command for this client, or nil if the loop replies directly.
 func (c *client) handlerOf(cmd *command.Command) handler {
 	if c.external && external.AccessTo(cmd) != external.Unchanged {
+		return translatedCommand
+	}
+	if c.seesExternalAddresses() && external.IsDiscovery(cmd) {
 		return translatedCommand
 	}
 	return c.s.handlers[cmd.ID]

@@ -16,7 +16,7 @@ func (s *Server) fastPathCommands() (list [command.MaxCommands]bool) {
 // one that a look at the core answers, and nothing keeps it from being answered.
 func (c *client) fastPath(args [][]byte) bool {
 	cmd, err := c.lookup(args)
-	if err != nil || !c.s.fastPath[cmd.ID] || c.external {
+	if err != nil || !c.s.fastPath[cmd.ID] || c.seesExternalAddresses() {
 		return false
 	}
 	if !c.mayTalk() || c.tracking.caching || c.subs.count() > 0 || len(c.requests) > 0 || c.owesReplies() || c.s.pause.active() || c.stale() || !c.allowed(cmd, args) {

@@ -219,7 +219,7 @@ func (h *hub) hear(channel string) map[string]*topic {
 func (h *hub) push(subs map[*client]struct{}, m *message) {
 	for c := range subs {
 		shown := m
-		if c.external {
+		if c.seesExternalAddresses() {
 			shown = m.forExternal(h.s.o.External)
 		}
 		if shown != nil && c.push(shown) {

@@ -79,6 +79,8 @@ type Options struct {
 	CertificateUsers func(*x509.Certificate) []string
 	// External translates addresses for the clients of ServeExternal.
 	External external.Map
+	// TranslatedUser is the user who gets those addresses on the main port too; "" = none.
+	TranslatedUser string
 
 	MaxClients       int           // 0: 10000
 	FileLimit        func() int    // how many descriptors there may be, 0 for not known; nil: not known

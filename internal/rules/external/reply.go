@@ -26,9 +26,11 @@ const (
 // Rule: K-2.29.
 func AccessTo(cmd *command.Command) Access {
 	cmd = cmd.Canonical()
+	if IsDiscovery(cmd) {
+		return Translated
+	}
 	switch cmd.FullName {
-	case "info", "client|info", "sentinel|get-master-addr-by-name", "sentinel|master", "sentinel|masters",
-		"sentinel|replicas", "sentinel|slaves", "sentinel|sentinels":
+	case "info", "client|info":
 		return Translated
 	case "role", "client|no-evict":
 		return Unchanged // Redis puts these in @admin, but they change nothing outside the connection
@@ -40,6 +42,15 @@ func AccessTo(cmd *command.Command) Access {
 		return Refused
 	}
 	return Unchanged
+}
+
+// IsDiscovery reports whether client libraries use the command to find servers or Sentinels.
+func IsDiscovery(cmd *command.Command) bool {
+	switch cmd.Canonical().FullName {
+	case "sentinel|get-master-addr-by-name", "sentinel|master", "sentinel|masters", "sentinel|replicas", "sentinel|slaves", "sentinel|sentinels":
+		return true
+	}
+	return false
 }
 
 // RefusedText is the error for a command that is Refused.

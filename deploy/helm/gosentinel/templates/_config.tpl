@@ -67,6 +67,7 @@ client-query-buffer-limit 1mb
 
 # Sentinel-aware clients get the proxies' addresses, because only the proxies protect acknowledged writes.
 #gosentinel external-port 26380
+#gosentinel translate-for-user default
 #gosentinel external-replica-address {{ include "gosentinel.name" . }}-read-only.{{ include "gosentinel.domain" . }}:6379
 {{- range splitList "," (include "gosentinel.hosts" (list . "server" .Values.server.replicaCount)) }}
 #gosentinel external-address {{ . }}:6379 {{ include "gosentinel.mainName" $ }}.{{ include "gosentinel.domain" $ }}:6379
