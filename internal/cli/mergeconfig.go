@@ -27,8 +27,8 @@ func mergeConfigCommand() *cobra.Command {
 			"in. With --for, Redis Sentinel can start with it. After --, give the options\n" +
 			"that the Sentinel is started with, if any.\n\n" +
 			"It changes no file. The output contains the passwords, except those that are\n" +
-			"read from password files. Stop the Sentinel first, and do not redirect the\n" +
-			"output to FILE itself.\n\n" +
+			"read from password files. Stop the Sentinel first, and redirect the output to\n" +
+			"a new file.\n\n" +
 			"Exit status: 0 printed; 1 invalid or unreadable configuration; 2 usage error.",
 		Example: `  # Prepare a rollback to Redis Sentinel 7.0
   umask 077
@@ -65,9 +65,8 @@ func mergeConfig(file string, options []string, target string, out, messages io.
 		return rejected(messages, report, file, "the configuration is invalid")
 	}
 	cfg := report.Config
-	if cfg.State.StateFile != "" && cfg.Saved.Text == nil {
-		// Without it, the output could name a former master.
-		return fmt.Errorf("the state file %s does not exist; run this command on the Sentinel's host, in its working directory", cfg.State.StateFile)
+	if err := checkMergeInputs(file, cfg, out); err != nil {
+		return err
 	}
 	for _, line := range cfg.Log {
 		fmt.Fprintln(messages, line.Text)
@@ -85,6 +84,36 @@ func mergeConfig(file string, options []string, target string, out, messages io.
 		return rejected(messages, check, "<output>", version.String()+" would reject the output; correct the lines above in the merged file")
 	}
 	return nil
+}
+
+// checkMergeInputs requires the saved state, without which the output could name a former
+// master, and an output that is neither of the two files.
+func checkMergeInputs(file string, cfg *conf.Config, out io.Writer) error {
+	state := cfg.State.StateFile
+	switch {
+	case state != "" && cfg.Saved.Text == nil:
+		return fmt.Errorf("the state file %s does not exist; run this command on the Sentinel's host, in its working directory", state)
+	case state != "" && len(cfg.Saved.Text) == 0:
+		return fmt.Errorf("the state file %s is empty, so the current masters are unknown; "+
+			"start the Sentinel, let it learn them from its peers, and repeat the command with its output in a new file", state)
+	}
+	for _, input := range []string{file, state} {
+		if writesTo(out, input) {
+			return fmt.Errorf("the output would be written to the input %s; redirect it to a new file", input)
+		}
+	}
+	return nil
+}
+
+// writesTo reports whether out is the regular file at path.
+func writesTo(out io.Writer, path string) bool {
+	f, isFile := out.(*os.File)
+	if !isFile {
+		return false
+	}
+	opened, openedErr := f.Stat()
+	named, namedErr := os.Stat(path)
+	return openedErr == nil && namedErr == nil && named.Mode().IsRegular() && os.SameFile(opened, named)
 }
 
 // rejected prints the errors of a report and returns the command's error.

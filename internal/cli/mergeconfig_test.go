@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"io"
 	"os"
 	"path/filepath"
 	"testing"
@@ -56,5 +57,36 @@ func TestMergeConfig(t *testing.T) {
 		out, _, err = run(args...)
 		require.ErrorContains(t, err, want)
 		require.Empty(t, out)
+	}
+}
+
+// Rule: R-23.
+func TestMergeConfigRefusesOutputOntoAnInput(t *testing.T) {
+	for _, tc := range []struct {
+		name, target string
+		flag         int
+		want         string
+	}{
+		{"> config", "sentinel.conf", os.O_TRUNC, "sentinel.conf is empty"},
+		{"> state", "state", os.O_TRUNC, "state is empty"},
+		{">> config", "sentinel.conf", os.O_APPEND, "redirect it to a new file"},
+		{">> state", "state", os.O_APPEND, "redirect it to a new file"},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			dir := t.TempDir()
+			file, target := filepath.Join(dir, "sentinel.conf"), filepath.Join(dir, tc.target)
+			require.NoError(t, os.WriteFile(file, []byte("dir "+dir+"\nsentinel state-config-file state\nsentinel monitor m 127.0.0.1 1 2\n"), 0o600))
+			require.NoError(t, os.WriteFile(filepath.Join(dir, "state"), []byte("sentinel monitor m 127.0.0.1 2 2\n"), 0o600))
+			out, err := os.OpenFile(target, os.O_WRONLY|tc.flag, 0)
+			require.NoError(t, err)
+			defer out.Close()
+			before, err := os.ReadFile(target)
+			require.NoError(t, err)
+
+			require.ErrorContains(t, mergeConfig(file, nil, "", out, io.Discard), tc.want)
+			after, err := os.ReadFile(target)
+			require.NoError(t, err)
+			require.Equal(t, before, after)
+		})
 	}
 }
