@@ -11,6 +11,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 )
 
 // Two Sentinels have one sentinel.conf, run id included. Each warns of the other,
@@ -42,4 +43,40 @@ func TestAnotherProcessWithOurRunIDIsTold(t *testing.T) {
 	sentinels[1].Kill()
 	fixture.Until(t, 30*time.Second, says(sentinels[0], "No other process announces this Sentinel's run ID now"))
 	require.Equal(t, 1, strings.Count(sentinels[0].Tail(1<<20), "Another process announces"))
+}
+
+// A copy of a running Sentinel's file must not start, but the same file must start at
+// another address once that Sentinel has stopped.
+//
+// Rule: B-933.
+func TestCopyOfARunningSentinelDoesNotStart(t *testing.T) {
+	tier.Gate(t)
+	t.Parallel()
+	for _, kind := range []testbed.Kind{testbed.Ours, testbed.Original} {
+		t.Run(kind.String(), func(t *testing.T) {
+			t.Parallel()
+			bed := fixture.Bed(t)
+			master := must(bed.Redis("master", testbed.RedisOptions{}))
+			options := testbed.SentinelOptions{Kind: kind, Pass: "secret", Lines: []string{fmt.Sprintf("sentinel monitor mm %s %d 2", master.Host, master.Port)}}
+			first, peer := must(bed.Sentinel("first", options)), must(bed.Sentinel("peer", options))
+			var known string
+			fixture.Until(t, 30*time.Second, func() (err error) {
+				known, err = first.Line("sentinel known-sentinel")
+				return errors.Join(err, peer.Sees("mm", 0, 1))
+			})
+			id := must(first.Do("SENTINEL", "MYID")).Str
+			options.Kind = testbed.Ours
+			options.Lines = append(options.Lines, "sentinel myid "+id, "sentinel known-sentinel "+known)
+			copied := must(bed.PrepareSentinel("copy", options))
+
+			require.NoError(t, copied.Launch())
+			require.True(t, copied.Wait(10*time.Second), "the startup must fail")
+			require.Equal(t, 1, copied.ExitCode())
+			require.Contains(t, copied.Tail(1<<20), "The Sentinel at "+first.Addr()+" is already running with the ID "+id)
+
+			first.Kill()
+			require.NoError(t, copied.Up())
+			require.Equal(t, id, must(copied.Do("SENTINEL", "MYID")).Str)
+		})
+	}
 }

@@ -17,6 +17,7 @@ import (
 	"gosentinel/internal/daemon/metrics"
 	"gosentinel/internal/daemon/process"
 	"gosentinel/internal/daemon/trace"
+	"gosentinel/internal/survey"
 	"gosentinel/internal/wire/acl"
 	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/resp"
@@ -73,8 +74,14 @@ func (s *startup) assemble() (*service, error) {
 	if err := s.loadTLS(); err != nil {
 		return nil, err
 	}
+	// A second start on the same port must fail as in Redis Sentinel, so that error comes first.
+	cloneErr := checkClone(&s.conf.State, survey.Options{TLS: s.tls.following()})
 	if p.endpoints, err = openEndpoints(s.set, s.tls, s.log); err != nil {
 		return nil, err
+	}
+	if cloneErr != nil {
+		closeEndpoints(p.endpoints)
+		return nil, cloneErr
 	}
 	if err := p.openExternal(); err != nil {
 		closeEndpoints(p.endpoints)
