@@ -102,6 +102,7 @@ func TestKeysNeedTheSameServingMaster(t *testing.T) {
 		_, err := l.restoreWith(t.Context(), matching("*"), in)
 		require.ErrorContains(t, err, reason)
 		require.ErrorContains(t, err, "incomplete")
+		require.ErrorContains(t, err, "consumed meanwhile")
 	}
 	fails("a failover has begun", "copied", func() { l.script("MASTER", reply.Fields{"flags": "master,failover_in_progress"}) })
 	fails("cannot write the key", "This copies", func() { l.master().do("ACL", "SETUSER", "default", "-restore") })

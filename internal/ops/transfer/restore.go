@@ -74,6 +74,9 @@ func (g *Group) Restore(ctx context.Context, inputs []*Input, selection Selectio
 	case r.result.Undo != "":
 		return r.result, fmt.Errorf("%w. The restore is incomplete, and the group may not serve: repeat the command%s on this host to continue, or undo it with %s",
 			err, g.Moment.repetition(), r.result.Undo)
+	case selection.Pattern != "":
+		return r.result, fmt.Errorf("%w. The restore is incomplete; repeat the command%s to continue. "+
+			"That also brings back restored keys that clients have consumed meanwhile, so leave job queues that have arrived out of --keys", err, g.Moment.repetition())
 	}
 	return r.result, fmt.Errorf("%w. The restore is incomplete; repeat the command%s to continue", err, g.Moment.repetition())
 }
