@@ -259,7 +259,8 @@ func (i *Importer) Finish(ctx context.Context) error {
 	}
 	complete := i.isComplete()
 	if !complete {
-		err := inOrder(func() error { return i.checkSource(ctx, i.source, i.options) }, i.checkHistory, func() error { return i.checkApplied(ctx) }, i.checkRoom)
+		err := inOrder(func() error { return i.checkSource(ctx, i.source, i.options) }, i.checkHistory,
+			func() error { return i.checkApplied(ctx) }, func() error { return i.checkRoom(ctx) })
 		if err != nil {
 			return err
 		}

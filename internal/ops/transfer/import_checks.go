@@ -132,11 +132,17 @@ func (i *Importer) skippedCommands(ctx context.Context, s *server, before mark) 
 // it follows the source, so the data can outgrow that limit during the import.
 //
 // Rule: M-43.
-func (i *Importer) checkRoom() error {
+func (i *Importer) checkRoom(ctx context.Context) error {
 	master := i.master()
-	limit := master.info.Number("maxmemory")
-	if limit == 0 || master.info["maxmemory_policy"] != "noeviction" || master.dataMemory() <= limit {
+	limit, policy := master.info.Number("maxmemory"), master.info["maxmemory_policy"]
+	if limit == 0 || strings.HasPrefix(policy, "allkeys") || master.dataMemory() <= limit {
 		return nil
+	}
+	if strings.HasPrefix(policy, "volatile") {
+		fits, err := (&owner{server: master}).canEvict(ctx, master.dataMemory()-limit)
+		if fits || err != nil {
+			return err
+		}
 	}
 	return fmt.Errorf("too little memory: the data needs %s, and %s may use %s, so it would reject writes; "+
 		"delete keys on the source, or run the command with --abort, raise maxmemory and import again",

@@ -146,6 +146,21 @@ func TestImportDoesNotOpenAFullGroup(t *testing.T) {
 }
 
 // Rule: M-43.
+func TestImportCountsOnlyExpiringKeysAsEvictable(t *testing.T) {
+	l := newGroup(t, 0, "maxmemory 8mb", "maxmemory-policy volatile-lru")
+	old := l.start("old", "repl-diskless-sync-delay 0")
+	source := Source{Address: old.Addr()}
+	l.imports(source, start)
+	old.do("SET", "small", "x", "EX", "9000")
+	old.do("SETRANGE", "large", "10000000", "x")
+	l.until(func() bool { return len(l.master().keys()) == 2 })
+	l.refusesImport("would reject writes", source, finish)
+	old.do("EXPIRE", "large", "9000")
+	l.until(func() bool { return l.master().do("TTL", "large").Int > 0 })
+	require.Equal(t, Finished, l.imports(source, finish).State)
+}
+
+// Rule: M-43.
 func TestImportFromASourceThatRefusesNewUsers(t *testing.T) {
 	l := newGroup(t, 0)
 	old := l.start("old", "user default on nopass ~* &* +@all -acl", "repl-diskless-sync-delay 0")
