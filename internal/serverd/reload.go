@@ -75,6 +75,7 @@ func (s *supervisor) followConfig(ctx context.Context) {
 	config, err := s.readConfig()
 	r.seen = fmt.Sprint(err)
 	if err == nil {
+		s.followMemory(config)
 		r.seen = config.text()
 	}
 	isRetryDue := !r.failedAt.IsZero() && time.Since(r.failedAt) >= retryInterval

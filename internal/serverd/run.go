@@ -83,6 +83,7 @@ type supervisor struct {
 	// followFinalSave takes over those that register uses.
 	data        dataState
 	reloader    reloader
+	hostLimit   hostLimit
 	runID       string
 	synchronous bool // the group's mode in the latest report
 	pacing      syncPacing
@@ -193,6 +194,8 @@ func newSupervisor(o Options) (*supervisor, error) {
 		control: controlConnection{socket: config.value("unixsocket"), password: rand.Text(), busy: make(chan struct{}, 1)},
 		known:   o.Sentinels, clients: map[string]*survey.Asker{}, pacing: syncPacing{started: time.Now()},
 	}
+	s.hostLimit = hostLimit{system: os.DirFS("/"), bytes: config.recordedLimit()}
+	config.addHostLimit(s.hostLimit.bytes)
 	s.reloader = reloader{certificates: filewatch.New(config.tlsFiles()...), pending: map[string]*reload{}, seen: config.text(), processed: config.text()}
 	s.reloader.fileSizes = config.fileSizes
 	s.configStatus.Store(&ConfigStatus{})

@@ -48,6 +48,8 @@ type deployment struct {
 	delivered []string
 	// memoryLimit is the derived maxmemory. Until apply sets it, each host's files keep theirs.
 	memoryLimit *int64
+	// leavesLimitToHosts says that a server without a limit derives its own. Until apply sets it, each host's files keep their choice.
+	leavesLimitToHosts *bool
 
 	shared, private directory
 	folders         map[string]directory // the scripts and the hosts' files, by directory

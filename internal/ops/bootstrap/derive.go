@@ -2,6 +2,7 @@ package bootstrap
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -74,11 +75,11 @@ func (d *deployment) derive(host string, now time.Time) (directory, error) {
 //
 // Rule: M-140.
 func (d *deployment) addLimit(files directory, host string) {
-	if d.memoryLimit != nil {
-		files.AddLimit(*d.memoryLimit)
-		return
+	stored := d.stored[host]
+	files.AddLimit(*cmp.Or(d.memoryLimit, new(stored.DerivedLimit())))
+	if *cmp.Or(d.leavesLimitToHosts, new(stored.LeavesLimitToHost())) {
+		files.LeaveLimitToHost()
 	}
-	files.AddLimit(d.stored[host].DerivedLimit())
 }
 
 // removeServer turns a host's files into those of a witness.

@@ -69,6 +69,9 @@ func (d *Directory) LimitMemory(bytes int64) error {
 	return d.Derive(nil)
 }
 
+// LeaveLimitToHosts sets whether Derive lets the supervisors derive the maxmemory of a server that has none.
+func (d *Directory) LeaveLimitToHosts(leaves bool) { d.leavesLimitToHosts = &leaves }
+
 // Removed returns the hosts that have yet to leave the group.
 func (d *Directory) Removed() []string { return slices.Clone(d.removed) }
 

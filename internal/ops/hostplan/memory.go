@@ -1,12 +1,15 @@
 package hostplan
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"gosentinel/internal/rules/membership"
 )
 
 // This file derives maxmemory from the hosts' memory.
@@ -42,6 +45,20 @@ func (f Files) AddLimit(limit int64) {
 	f["server.conf"] = fmt.Appendf(nil, "%smaxmemory %dmb\n%s", limitComment, limit/mebibyte, f["server.conf"])
 }
 
+// LeavesLimitToHost reports whether server.conf makes the supervisor derive maxmemory.
+func (f Files) LeavesLimitToHost() bool {
+	return bytes.HasPrefix(f["server.conf"], []byte(membership.HostLimitLine))
+}
+
+// LeaveLimitToHost makes the supervisor derive maxmemory, unless the files have one.
+//
+// Rule: M-141.
+func (f Files) LeaveLimitToHost() {
+	if !f.IsWitness() && !f.SetsLimit() {
+		f["server.conf"] = append([]byte(membership.HostLimitLine+"\n"), f["server.conf"]...)
+	}
+}
+
 // Memory is what a host reports about its memory and the group's use of it.
 type Memory struct {
 	// Total is for all servers of the host, and PerServer is the limit of a server's own cgroup, or 0.
@@ -73,17 +90,12 @@ type MemoryHost struct {
 	IsNew   bool
 }
 
-// share leaves half of the memory for forks, replication buffers and the other programs.
 func (h MemoryHost) share() int64 {
 	servers := h.Servers
 	for _, neighbor := range h.Neighbors {
 		servers += neighbor.Servers
 	}
-	available := h.Total / int64(servers)
-	if h.PerServer > 0 {
-		available = min(available, h.PerServer)
-	}
-	return max(available/2/mebibyte, 1) * mebibyte
+	return membership.MemoryShare(h.Total, h.PerServer, servers)
 }
 
 // MemoryGroup is the input of Limit.
@@ -118,7 +130,7 @@ func (g MemoryGroup) Limit() MemoryLimit {
 	smallest := slices.MinFunc(hosts, func(a, b MemoryHost) int { return cmp.Compare(a.share(), b.share()) })
 	share := smallest.share()
 	limit := MemoryLimit{Bytes: g.Present, Warnings: neighborWarnings(hosts)}
-	if isNear(share, g.Present) || (g.IsPartial && g.Present > 0 && share > g.Present) {
+	if membership.IsNearLimit(share, g.Present) || (g.IsPartial && g.Present > 0 && share > g.Present) {
 		return limit
 	}
 	obstacle := g.obstacle(share)
@@ -139,9 +151,6 @@ func (g MemoryGroup) Limit() MemoryLimit {
 	return limit
 }
 
-// isNear ignores the small changes of a host's memory that come with another kernel.
-func isNear(a, b int64) bool { return max(a-b, b-a) <= b/20 }
-
 // obstacle returns why the servers cannot get a limit, or "".
 func (g MemoryGroup) obstacle(limit int64) string {
 	if g.Present > 0 && limit > g.Present {
@@ -149,8 +158,7 @@ func (g MemoryGroup) obstacle(limit int64) string {
 	}
 	used, isKnown := g.used()
 	evicts := slices.ContainsFunc(g.Hosts, func(h MemoryHost) bool { return h.Evicts })
-	// The margin covers the replication backlog, and stays clear of the warning at 90%.
-	needed := used + max(used/4, 4*mebibyte)
+	needed := membership.MemoryNeeded(used)
 	switch {
 	case evicts && g.Present == 0 && !g.IsNew:
 		return "a first limit would make maxmemory-policy evict keys"
@@ -183,7 +191,7 @@ func neighborWarnings(hosts []MemoryHost) (warnings []string) {
 	for _, h := range hosts {
 		for _, neighbor := range h.Neighbors {
 			fair := MemoryHost{Total: h.Total, Neighbors: h.Neighbors, Servers: h.Servers}.share()
-			if neighbor.DerivedLimit > fair && !isNear(fair, neighbor.DerivedLimit) {
+			if neighbor.DerivedLimit > fair && !membership.IsNearLimit(fair, neighbor.DerivedLimit) {
 				warnings = append(warnings, "the group "+neighbor.Group+" shares a host with this one; run apply for it too, which lowers its maxmemory")
 			}
 		}

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -31,16 +32,32 @@ func (r *run) presentLimit() int64 {
 	return slices.Max(masters)
 }
 
+// mastersOwnLimit returns the maxmemory that the master's supervisor has derived, or 0.
+//
+// Rule: M-141.
+func (r *run) mastersOwnLimit() int64 {
+	for _, m := range r.members {
+		data := m.plan.Data
+		if m.before.IsMaster && m.Files().LeavesLimitToHost() && data != nil && data.Usage != nil && data.Before.MaxMemory == 0 {
+			return data.Usage.MaxMemory
+		}
+	}
+	return 0
+}
+
 // planWithLimit has the hosts check the files with the present maxmemory. If their replies call for another,
 // they check the files again.
 //
 // Rule: M-140.
 func (r *run) planWithLimit() (warnings []string, err error) {
-	group := hostplan.MemoryGroup{Present: r.presentLimit()}
-	err = r.plan(group.Present)
+	// Hosts with files from --local keep their own limits until this run has one for all.
+	r.dir.LeaveLimitToHosts(slices.ContainsFunc(r.members, func(m *member) bool { return m.Files().LeavesLimitToHost() }))
+	planned := r.presentLimit()
+	err = r.plan(planned)
 	if err != nil {
 		return nil, err
 	}
+	group := hostplan.MemoryGroup{Present: cmp.Or(planned, r.mastersOwnLimit())}
 	for _, m := range r.members {
 		if m.plan.Memory != nil {
 			group.Hosts = append(group.Hosts, hostplan.MemoryHost{Memory: *m.plan.Memory, Name: m.name, Servers: len(r.dir.Files[m.name].Servers()), IsNew: m.plan.IsNew})
@@ -54,7 +71,7 @@ func (r *run) planWithLimit() (warnings []string, err error) {
 	if limit.Risk != "" {
 		limit.Warnings = append(limit.Warnings, limit.Risk)
 	}
-	if limit.Bytes == group.Present {
+	if limit.Bytes == planned {
 		return limit.Warnings, nil
 	}
 	return limit.Warnings, r.plan(limit.Bytes)

@@ -76,6 +76,40 @@ func TestRunningGroupGetsALimitIfItsDataFits(t *testing.T) {
 	require.EqualValues(t, 500*megabyte, dir.Files["a"].DerivedLimit(), "apply --local keeps the limit")
 }
 
+// Rule: M-141.
+func TestLocalLeavesTheLimitToTheHostsUntilApplyHasOne(t *testing.T) {
+	s := runningSite(t)
+	local := func() {
+		dir, err := bootstrap.Open(s.path("own"))
+		require.NoError(t, err)
+		defer dir.Close()
+		s.output = nil
+		require.NoError(t, Derive(dir, dir.Hosts, s.print))
+		require.Empty(t, s.output)
+		for host, files := range dir.Files {
+			s.hosts[host].files["server.conf"], s.hosts[host].files["manifest.json"] = files["server.conf"], files["manifest.json"]
+		}
+	}
+	require.False(t, s.hosts["b"].files.LeavesLimitToHost())
+	local()
+	require.True(t, s.hosts["b"].files.LeavesLimitToHost())
+	s.applies("own") // no host reports its memory
+	require.True(t, s.hosts["b"].files.LeavesLimitToHost())
+
+	// The group is too full for a first limit, and keeps the one that its master has.
+	s.setMemory(470, map[string]int64{"a": 1000, "b": 1000, "c": 1000})
+	measure := s.hosts["a"].adjust
+	s.hosts["a"].adjust = func(p *Plan) {
+		measure(p)
+		p.Data = &hostplan.DataChange{Usage: &hostplan.Usage{MaxMemory: 496 * megabyte}}
+	}
+	s.applies("own")
+	s.hasLimit(496, "a", "b", "c")
+	local()
+	s.hasLimit(496, "a", "b", "c")
+	require.False(t, s.hosts["b"].files.LeavesLimitToHost())
+}
+
 // Rule: M-140.
 func TestAgentMeasuresMemory(t *testing.T) {
 	m := installedMachine(t)
