@@ -26,9 +26,10 @@ type Verdict int
 
 // The verdicts.
 const (
-	Keeps      Verdict = iota // it undoes only changes that the directory has seen
-	Undoes                    // it undoes a change that the directory has not seen
-	Unverified                // the checkout has too little history to decide
+	Keeps        Verdict = iota // it undoes only changes that the directory has seen
+	Undoes                      // it undoes a change that the directory has not seen
+	Unverified                  // the file is new, and comes from outside git
+	NeedsHistory                // it may undo a change, which only the commits that a shallow clone lacks can show
 )
 
 const notFound = -1
@@ -52,7 +53,11 @@ func (h History) Compare(c Copy, delivered []byte) (Verdict, Revision) {
 		if c.ShallowAt.Before(last.Time) {
 			return Undoes, last
 		}
-		return Unverified, last
+		// Whichever revision the copy descends from, it undoes nothing if it leaves all changed lines alone.
+		if len(h) < MaxRevisions && !h.undoesAfter(0, c, delivered) {
+			return Keeps, last
+		}
+		return NeedsHistory, last
 	}
 	// A pipeline may build this file outside git. The hosts have never had this version.
 	if base == notFound && c.IsFresh {

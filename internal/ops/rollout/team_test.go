@@ -88,11 +88,11 @@ func TestUnreadableRepository(t *testing.T) {
 
 // Rule: M-61, M-62.
 func TestPipeline(t *testing.T) {
-	for _, options := range []string{"-c core.autocrlf=true", "--depth 1"} {
+	for options, prepare := range map[string]string{"-c core.autocrlf=true": "true", "--depth 1": "git -C job fetch --unshallow"} {
 		t.Run(options, func(t *testing.T) {
 			s := runningSite(t)
 			pipeline := func(edits ...string) {
-				s.sh(append(edits, "git -C own add -A", "git -C own commit --allow-empty -m edit", "rm -rf job", "git clone "+options+" file://$PWD/own job")...)
+				s.sh(append(edits, "git -C own add -A", "git -C own commit --allow-empty -m edit", "rm -rf job", "git clone "+options+" file://$PWD/own job", prepare)...)
 				s.applies("job")
 			}
 			pipeline("git init own")
@@ -113,6 +113,32 @@ func TestPipeline(t *testing.T) {
 			require.Equal(t, password, s.file("d", "billing.pass"))
 		})
 	}
+}
+
+// Rule: M-61.
+func TestShallowCloneCannotUndoAChange(t *testing.T) {
+	s := runningSite(t)
+	clone := func(edit string) {
+		s.sh(edit, "git -C own add -A", "GIT_COMMITTER_DATE=2090-01-01T00:00:00Z git -C own commit -m edit", "rm -rf job", "git clone --depth 1 file://$PWD/own job")
+	}
+	clone("git init own")
+	clone(liveEdit)
+	s.applies("job")
+	clone("echo 'timeout 5' >>own/server.conf")
+	s.applies("job")
+	require.NotContains(t, fmt.Sprint(s.output), "Warning")
+
+	clone("sed -i 's/hz 20/hz 30/' own/server.conf")
+	s.refuses("job", "git fetch --unshallow")
+	s.sh("git -C job fetch --unshallow")
+	s.applies("job")
+
+	s.sh("echo 'user billing on ~*' >>job/server.conf") // a colleague does not commit this
+	s.applies("job")
+	clone("echo 'maxclients 500' >>own/server.conf")
+	s.refuses("job", "git fetch --unshallow")
+	s.sh("git -C job fetch --unshallow")
+	s.refuses("job", "would undo changes to server.conf")
 }
 
 // Rule: M-62, M-63.
