@@ -42,7 +42,7 @@ type deployment struct {
 	// removedWitnesses are the removed hosts that had no server.
 	removedWitnesses []string
 	record           record
-	warning          string // for the instructions
+	formerURLHost    string // for the instructions
 	previousEndpoint string // which new certificates name too
 	// delivered are the hosts for which apply derives files. It has fetched their certificates, so it may renew them.
 	delivered []string
@@ -215,7 +215,7 @@ func Remove(root, name string, hosts []string, now time.Time) (string, error) {
 		if len(d.Hosts) < d.Quorum {
 			return invalid("the group must keep at least %d hosts; add the replacement first", d.Quorum)
 		}
-		d.warning = before.RemovalWarning(d.removed)
+		d.formerURLHost = before.RemovedURLHost(d.removed)
 		slices.Sort(d.removed)
 		d.Quorum = min(d.Quorum, quorum.Majority(len(d.Hosts)))
 		return d.rebalance()

@@ -297,12 +297,12 @@ func TestEndpointCanChangeAndRemovalWarnsWithoutOne(t *testing.T) {
 	require.NoError(t, err)
 	text, err := Remove(root, "main", testHosts[:1], later)
 	require.NoError(t, err)
-	require.NotContains(t, text, "Warning")
+	require.NotContains(t, text, "URL")
 	_, err = SetEndpoint(root, "main", "", later)
 	require.NoError(t, err)
 	text, err = Remove(root, "main", []string{"b.test"}, later)
 	require.NoError(t, err)
-	require.Contains(t, text, "URL names b.test")
+	require.Contains(t, text, "URL named b.test")
 }
 
 // Rule: M-66.

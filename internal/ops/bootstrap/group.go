@@ -118,6 +118,16 @@ func (g Group) HostNames() []string {
 
 func (g Group) urlHost() string { return g.VerifiedName(g.Hosts[0]) }
 
+// RemovedURLHost returns the removed host that the URL of g, the group before the removal, names, or "".
+//
+// Rule: M-21.
+func (g Group) RemovedURLHost(removed []string) string {
+	if len(g.Hosts) == 0 || !slices.Contains(removed, g.urlHost()) {
+		return ""
+	}
+	return g.urlHost()
+}
+
 // witnessedServers is the least number with which a witness is useful: a master and a replica.
 const witnessedServers = 2
 

@@ -33,13 +33,14 @@ type view struct {
 	Root     string // the group's directory on this machine
 	Source   string // where renewed certificates are
 	Password string // of the application
-	Warning  string
-	Node     nodeView
+	// FormerURLHost is the host that clients/url named until its removal, or "".
+	FormerURLHost string
+	Node          nodeView
 }
 
 func (d *deployment) view() view {
 	return view{
-		Group: d.Group, Host: d.urlHost(), Warning: d.warning, Root: d.root, Password: "PASSWORD",
+		Group: d.Group, Host: d.urlHost(), FormerURLHost: d.formerURLHost, Root: d.root, Password: "PASSWORD",
 		Config: path.Join(ConfigRoot, d.Name), State: path.Join(StateRoot, d.Name), Data: path.Join(DataRoot, d.Name),
 	}
 }

@@ -65,14 +65,3 @@ func hasOuterSpace(file []byte) bool {
 	}
 	return false
 }
-
-// RemovalWarning returns "" unless the URL of g, the group before the removal, names a removed host.
-//
-// Rule: M-21.
-func (g Group) RemovalWarning(removed []string) string {
-	if len(g.Hosts) == 0 || !slices.Contains(removed, g.urlHost()) {
-		return ""
-	}
-	return "the applications' URL names " + g.urlHost() + ", which apply stops. First give the new clients/url to the applications that use it, " +
-		"and check that the haproxy.cfg of the others lists a running host that stays"
-}

@@ -168,7 +168,7 @@ func (h *agent) totalMemory() int64 {
 func (h *agent) askAsAdmin(ctx context.Context) (replies []Reply) {
 	s := h.installed()
 	for _, command := range h.Commands {
-		value, err := s.askAsAdmin(ctx, command)
+		value, err := s.askAsAdmin(ctx, h.Host, command)
 		reply := Reply{Value: value}
 		if err != nil {
 			reply.Error = survey.Reason(err)
@@ -178,13 +178,13 @@ func (h *agent) askAsAdmin(ctx context.Context) (replies []Reply) {
 	return replies
 }
 
-func (s setup) askAsAdmin(ctx context.Context, command Command) (value any, err error) {
+func (s setup) askAsAdmin(ctx context.Context, host string, command Command) (value any, err error) {
 	k := slices.IndexFunc(s.servers, func(node server) bool { return node.Shard == command.Shard })
-	if len(s.servers) == 0 || (k < 0 && command.Shard != "") {
+	if (len(s.servers) == 0 && !s.files.IsWitness()) || (k < 0 && command.Shard != "") {
 		return nil, errors.New("the host has no usable configuration for that node")
 	}
 	if command.Shard == "" {
-		return s.askWithAdminLogin(ctx, s.sentinelEndpoint(""), command.Words...)
+		return s.askWithAdminLogin(ctx, s.sentinelEndpoint(host), command.Words...)
 	}
 	return s.askWithAdminLogin(ctx, s.endpointOf(s.servers[k]), command.Words...)
 }

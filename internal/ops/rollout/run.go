@@ -73,6 +73,7 @@ var preparation = []phase{
 	{"compare revisions", (*run).compareRevisions},
 	{"check the hosts", (*run).checkHosts},
 	{"check the change", (*run).checkChange},
+	{"check the clients", (*run).checkClients},
 	{"check the shards", (*run).checkShards},
 	{"plan the rotation", (*run).planRotation},
 	{"confirm", (*run).confirm},
