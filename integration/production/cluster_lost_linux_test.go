@@ -173,7 +173,7 @@ func TestInitShardsKeepOldDisksThatReturn(t *testing.T) {
 	for _, host := range hosts {
 		host.run("systemctl stop " + unit + " && mv " + dir + " " + dir + ".old")
 	}
-	require.Contains(t, s.run(s.commands("Recreate a lost shard")...), "orphaned-TIME")
+	s.run(s.commands("Recreate a lost shard")...)
 	s.cli(h, 6380, "SET {b}new 1")
 	swap := func(host *host, out, in string) {
 		host.run(fmt.Sprintf("systemctl stop %s && mv %s %[2]s.%s && mv %[2]s.%[4]s %[2]s && systemctl start --no-block %[1]s", unit, dir, out, in))
@@ -193,4 +193,32 @@ func TestInitShardsKeepOldDisksThatReturn(t *testing.T) {
 	s.run(applyShop)
 	second.run("gosentinel restore shop " + dir + "/orphaned-*/appendonlydir --keys \"*\" --yes")
 	require.Equal(t, "1\n1\n", s.cli(h, 6380, "MGET {b}old {b}new"))
+}
+
+// After a restart of all hosts, no Sentinel can tell a node that its files are outdated.
+//
+// Rule: M-105.
+func TestInitShardsKeepARecreatedShardWhenOldDisksReturnAtBoot(t *testing.T) {
+	tier.Gate(t)
+	s := newShop(t, fixture.Programs)
+	s.writer.Stop()
+	const unit, dir = "gosentinel-server@shop.s1", "/var/lib/gosentinel-server/shop/s1"
+	h, hosts := s.members[2], s.members[:2]
+	for _, host := range hosts {
+		host.run("systemctl stop " + unit + " && mv " + dir + " " + dir + ".old")
+	}
+	s.run(s.commands("Recreate a lost shard")...)
+	s.cli(h, 6380, "SET {b}new 1")
+	master := s.masterOf(1)
+	old := s.replicaOf(1)
+	old.run(fmt.Sprintf("systemctl stop %s && mv %s %[2]s.new && mv %[2]s.old %[2]s && sync", unit, dir))
+	master.run("sync")
+	each(s.members, (*host).CutPower)
+	h.Boot()
+	old.Boot()
+	s.awaitOn(old, "gosentinel ready 2>&1 | grep -q recreated")
+	master.Boot()
+	s.awaitOn(old, "test -e "+dir+"/orphaned-*/nodes.conf")
+	s.run(applyShop)
+	require.Equal(t, "1\n", s.cli(h, 6380, "GET {b}new"))
 }

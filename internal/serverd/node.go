@@ -59,7 +59,7 @@ func (s *supervisor) awaitSafeStart(signals <-chan os.Signal) (mayStart bool, er
 			return false, err
 		}
 		self, _, _ := cluster.ParseSelf(string(table))
-		node.HasTable = table != nil
+		node.HasTable, node.HasOlderEpoch = table != nil, s.hasOlderEpoch(table)
 		if self.Owns() || self.Of != "" {
 			for line := range strings.Lines(string(table)) {
 				id, _, _ := strings.Cut(line, " ")
@@ -116,8 +116,11 @@ func (s *supervisor) explainWait(step membership.NodeStep, node membership.Start
 
 func (s *supervisor) explainLoss(node membership.StartingNode) membership.Condition {
 	if node.Next() == membership.AwaitNewerFiles {
-		return failedStart("has files from before its shard was recreated, and starts only when the shard has a master",
-			"Start the shard's other node, or put this node's newer directory back")
+		step := "Start the shard's other node, or put this node's newer directory back"
+		if node.HasOlderEpoch {
+			step += ". If every host is back on its disk from that time, run " + advice.Command("rm", s.recreationPath()) + " on this node's host"
+		}
+		return failedStart("has files from before its shard was recreated, and starts only when the shard has a master", step)
 	}
 	const waits = ", and starts only when its shard has another master"
 	step := "Start the shard's other node and, if that stays a replica, run " + advice.Gosentinel("failover", s.Master)

@@ -6,12 +6,14 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/rules/membership"
+	"gosentinel/internal/wire/resp"
 )
 
 // Rule: M-102.
@@ -96,4 +98,27 @@ func TestShortenedFileCountsAsLost(t *testing.T) {
 	s.trackSynced(exited, files)
 	require.NoError(t, os.Remove(files.manifest))
 	require.False(t, s.hasNodeData())
+}
+
+// Rule: M-105.
+func TestOldDiskWaitsAlthoughNoSentinelKnowsTheMaster(t *testing.T) {
+	for record, wantsStart := range map[string]bool{
+		"version 1\nepoch 4\n": false, "version 1\nepoch 3\n": true, "version 2\nepoch 4\n": true, "": true,
+	} {
+		h := newHost(t)
+		h.options.Master, h.options.FormingFile = "shop/s1", h.path("work/forming")
+		for _, node := range h.sentinels {
+			node.set("SENTINEL REGISTER", resp.Err("ERR No such master with that name"))
+		}
+		h.write("work/recreated.s1", record)
+		h.write("nodes.conf", strings.Repeat("a", 40)+" 10.0.0.1:7001@17001 myself,master - 0 0 1 connected 0-5460\nvars currentEpoch 3 lastVoteEpoch 0\n")
+		h.start("cluster-enabled yes\n" + withNothing)
+		stop := make(chan os.Signal, 1)
+		stop <- syscall.SIGTERM
+		starts, err := h.awaitSafeStart(stop)
+		require.NoError(t, err)
+		require.Equal(t, wantsStart, starts, record)
+		require.Equal(t, !wantsStart, strings.Contains(h.log.String(), "before its shard was recreated"), record)
+		require.FileExists(t, h.path("nodes.conf"))
+	}
 }

@@ -17,6 +17,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/ops/bootstrap"
 	"gosentinel/internal/ops/hostplan"
+	"gosentinel/internal/serverd"
 	"gosentinel/internal/survey"
 )
 
@@ -38,6 +39,10 @@ func (h *agent) beginFormation() error {
 	files := hostplan.Files{}
 	if h.Forming {
 		files[formingFile] = []byte(text)
+		err := h.removeWorkFiles(serverd.RecreationFile) // a new cluster's epochs start again
+		if err != nil {
+			return err
+		}
 	}
 	for _, shard := range h.Recreated {
 		files[formingFile+"."+shard] = []byte(text)
@@ -49,7 +54,34 @@ func (h *agent) beginFormation() error {
 }
 
 func (h *agent) endFormation() error {
-	paths, err := fs.Glob(h.root.FS(), filepath.Join(h.work, formingFile+"*"))
+	err := h.recordRecreation(h.installed().servers)
+	if err != nil {
+		return err
+	}
+	return h.removeWorkFiles(formingFile)
+}
+
+// recordRecreation lets the supervisors of the recreated nodes recognize an old disk.
+//
+// Rule: M-105.
+func (h *agent) recordRecreation(nodes []server) error {
+	for _, node := range nodes {
+		_, err := os.Stat(h.formingPath() + "." + node.Shard)
+		if err != nil {
+			continue
+		}
+		name := serverd.RecreationFile + "." + node.Shard
+		err = bootstrap.WriteFiles(h.root, h.work, nil, hostplan.Files{name: node.RecreationRecord()})
+		err = cmp.Or(err, h.root.Chmod(filepath.Join(h.work, name), 0o644))
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (h *agent) removeWorkFiles(prefix string) error {
+	paths, err := fs.Glob(h.root.FS(), filepath.Join(h.work, prefix+"*"))
 	for _, path := range paths {
 		err = errors.Join(err, h.root.RemoveAll(path))
 	}

@@ -53,8 +53,7 @@ func (r *run) acceptLoss(lost []string) error {
 		}
 	}
 	r.recreated = lost
-	r.warn("this run recreates " + names + " without data, because no host has it. " +
-		"Keep the old disks from being mounted at boot. If one returns while the cluster runs, its node moves the files to orphaned-TIME")
+	r.warn("this run recreates " + names + " without data, because no host has it")
 	return nil
 }
 

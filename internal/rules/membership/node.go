@@ -37,6 +37,8 @@ type StartingNode struct {
 	IsForming bool
 	// IsRecreated says that no host has the shard's table, and that the operator has accepted the loss of its data.
 	IsRecreated bool
+	// HasOlderEpoch says that its table's epoch is below the one that its host has recorded at the shard's recreation.
+	HasOlderEpoch bool
 	// Known has the node IDs in its table. It is nil if the node has neither slots nor a master.
 	Known   []string
 	Waited  time.Duration
@@ -108,6 +110,8 @@ func (n StartingNode) Next() NodeStep {
 		return AwaitNewerFiles
 	case isReplaced:
 		return StartNode
+	case n.HasOlderEpoch && n.Known != nil:
+		return AwaitNewerFiles // after a restart of all hosts, no Sentinel knows the master
 	case n.count(Unmonitored, Replaced, Secondary, Overtaken, Named) < n.majority():
 		return AwaitSentinels
 	case n.IsForming && n.count(Overtaken) == 0:
