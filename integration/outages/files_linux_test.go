@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"gosentinel/integration/netns"
 	"gosentinel/integration/site"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 )
 
 const wholeLog = 1 << 30
@@ -45,31 +47,37 @@ func hasGap(t *testing.T, h *site.Host) bool {
 	return bytes.Contains(text, []byte("\r\n\x00"))
 }
 
+// failWrite leaves a single server that has resumed writing after a failure, on a disk that is nearly full.
+func failWrite(t *testing.T, server testbed.Programs) (*site.Site, *site.Host, *disk.Disk) {
+	var d *disk.Disk
+	s, h := startAlone(t, server, func(h *site.Host) {
+		require.NoError(t, os.Remove(h.Data))
+		d = disk.New(t, h.Data, disk.Ext4, 128)
+	})
+	awaitRewrite(h) // only a file that a rewrite has begun gets a gap
+	h.Admin("SET", "before", "1")
+	// This much space lets the server write again, but is too little for a rewrite.
+	spare := filepath.Join(h.Data, "spare")
+	require.NoError(t, os.WriteFile(spare, make([]byte, 256<<10), 0o600))
+	s.Await(func() error {
+		d.Fill()
+		_, err := h.Do(h.ServerAddr, "admin", "SET", "during", strings.Repeat("x", 6000))
+		if err == nil {
+			return errors.New("the disk is not full")
+		}
+		return nil
+	})
+	require.NoError(t, os.Remove(spare))
+	h.Admin("SET", "after", "1")
+	return s, h, d
+}
+
 // Rule: M-29.
 func TestFileIsRewrittenOnceAFullDiskHasRoom(t *testing.T) {
 	t.Parallel()
 	netns.Needs(t)
 	fixture.EachServer(t, func(t *testing.T, server testbed.Programs) {
-		var d *disk.Disk
-		s, h := startAlone(t, server, func(h *site.Host) {
-			require.NoError(t, os.Remove(h.Data))
-			d = disk.New(t, h.Data, disk.Ext4, 128)
-		})
-		awaitRewrite(h) // only a file that a rewrite has begun gets a gap
-		h.Admin("SET", "before", "1")
-		// This much space lets the server write again, but is too little for a rewrite.
-		spare := filepath.Join(h.Data, "spare")
-		require.NoError(t, os.WriteFile(spare, make([]byte, 256<<10), 0o600))
-		s.Await(func() error {
-			d.Fill()
-			_, err := h.Do(h.ServerAddr, "admin", "SET", "during", strings.Repeat("x", 6000))
-			if err == nil {
-				return errors.New("the disk is not full")
-			}
-			return nil
-		})
-		require.NoError(t, os.Remove(spare))
-		h.Admin("SET", "after", "1")
+		s, h, d := failWrite(t, server)
 		// Redis 6.2 has neither gaps nor a journal.
 		isMultipart := !server.Release.Before(7, 0)
 		if isMultipart {
@@ -91,6 +99,31 @@ func TestFileIsRewrittenOnceAFullDiskHasRoom(t *testing.T) {
 			undoFlush(t, h)
 		}
 		h.Crash()
+		s.StartMissing()
+		require.EqualValues(t, 3, h.Admin("EXISTS", "before", "during", "after").Int)
+	})
+}
+
+// Rule: M-29.
+func TestStopAfterAFailedWriteWaitsForRoom(t *testing.T) {
+	tier.Gate(t)
+	t.Parallel()
+	netns.Needs(t)
+	fixture.EachServer(t, func(t *testing.T, server testbed.Programs) {
+		if server.Release.Before(7, 0) {
+			return // it leaves no gaps
+		}
+		s, h, d := failWrite(t, server)
+		d.Fill()
+		h.Server.Signal(syscall.SIGTERM)
+		s.Await(func() error {
+			if h.Server.Running() && logged(h, "stops when it has saved a snapshot") == 0 {
+				return errors.New("the final snapshot has not failed")
+			}
+			return nil
+		})
+		d.Free()
+		require.True(t, h.Server.Wait(site.Patience))
 		s.StartMissing()
 		require.EqualValues(t, 3, h.Admin("EXISTS", "before", "during", "after").Int)
 	})

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
+	"time"
 
 	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/survey"
@@ -27,6 +29,9 @@ func (s *supervisor) stopWithSnapshot(running context.Context) {
 	var err error
 	for range saveAttempts {
 		err = s.tryFinalSnapshot(running)
+		for survey.Code(err) != "" && s.hasOnlyLoadableCopy() && s.awaitRoom(running) {
+			err = s.tryFinalSnapshot(running)
+		}
 		if err == nil || survey.Code(err) != "" {
 			break
 		}
@@ -44,6 +49,28 @@ func (s *supervisor) stopWithSnapshot(running context.Context) {
 	if err != nil && s.config.persistence() == membership.AppendOnlyFile {
 		s.Log.Warn("stopping without a final snapshot; the next start may need a full sync", "reason", err)
 	}
+}
+
+// hasOnlyLoadableCopy reports whether the server could neither load its data again nor copy it from a master.
+//
+// Rule: M-29.
+func (s *supervisor) hasOnlyLoadableCopy() bool {
+	return s.data.final && s.data.isDamaged && s.data.lastInfo["master_link_status"] != "up" && s.rewriter.hasGap()
+}
+
+// awaitRoom returns when another final snapshot may succeed, or false if the server has exited. Each
+// attempt blocks the server, so it waits for more free space, or a minute in case that was not the cause.
+func (s *supervisor) awaitRoom(running context.Context) bool {
+	s.data.final = false // a kill leaves no final snapshot
+	s.setReadiness("the server stops when it has saved a snapshot, because it could not load its append-only file again; free disk space in " + filepath.Dir(s.data.files.snapshot))
+	s.notify(extendStop)
+	free := s.data.files.freeSpace()
+	for began := time.Now(); pause(running, slowPoll); {
+		if s.data.files.freeSpace() > free+free/10 || time.Since(began) >= time.Minute {
+			return true
+		}
+	}
+	return false
 }
 
 // tryFinalSnapshot returns nil only if the server needs no final snapshot.

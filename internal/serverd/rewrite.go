@@ -91,6 +91,28 @@ func (r *rewriter) findDamage(files dataFiles, info reply.Fields) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(r.files)), func(f *appendedFile) bool { return f.isDamaged })
 }
 
+// hasGap reports whether a file that findDamage has listed would not load. A write that is still failing
+// has left no gap yet.
+func (r *rewriter) hasGap() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for path, f := range r.files {
+		if f.wasLoaded || !f.isDamaged {
+			continue
+		}
+		file, err := os.Open(path)
+		if err != nil {
+			continue
+		}
+		_, found := datafile.FindGap(file, f.checked, f.identity.Size())
+		_ = file.Close()
+		if found {
+			return true
+		}
+	}
+	return false
+}
+
 func isWriteFailing(info reply.Fields) bool {
 	return info["aof_enabled"] == "1" && info["aof_last_write_status"] == "err"
 }

@@ -1,9 +1,12 @@
 package serverd
 
 import (
+	"context"
 	"os"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -105,5 +108,34 @@ func TestStopAfterAFailedWriteLeavesOnlyTheSnapshot(t *testing.T) {
 		h.poll("aof_enabled:0")
 		require.Equal(t, layout, h.layout())
 		require.Equal(t, !strings.Contains(layout, "aof"), h.loadsSnapshot())
+	}
+}
+
+// Rule: M-29.
+func TestStopWaitsForTheSnapshotIfNoFileWouldLoad(t *testing.T) {
+	for name, tc := range map[string]struct {
+		file, info string
+		waits      bool
+	}{
+		"master":                  {withGap, "", true},
+		"replica without a link":  {withGap, "role:slave master_link_status:down", true},
+		"replica with a link":     {withGap, "role:slave master_link_status:up", false},
+		"the file loads, for now": {setCommand, writeFails, false},
+	} {
+		h := newHost(t)
+		h.start(withAOF)
+		h.writeAppendOnly()
+		h.write(incrementFile, tc.file)
+		h.poll(tc.info)
+		h.server.set("SHUTDOWN", resp.Err("ERR Errors trying to SHUTDOWN. Check logs."))
+		running, exit := context.WithCancel(t.Context())
+		var stopping sync.WaitGroup
+		stopping.Go(func() { h.stopWithSnapshot(running) })
+		require.Eventually(t, func() bool { return strings.Contains(h.log.String(), "stop") }, patience, time.Millisecond)
+		require.Equal(t, tc.waits, strings.Contains(h.log.String(), "stops when it has saved a snapshot"), name)
+		require.Equal(t, !tc.waits, strings.Contains(h.log.String(), "without a final snapshot"), name)
+		exit()
+		stopping.Wait()
+		require.False(t, h.data.final, name)
 	}
 }
