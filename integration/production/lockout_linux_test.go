@@ -1,6 +1,7 @@
 package production
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -28,6 +29,7 @@ func TestRemovedHostStaysOutOfACluster(t *testing.T) {
 				require.Len(t, s.nodes(), 6)
 			}
 		})
+		s.awaitReply(strings.ReplaceAll(s.members[0].admin("6380", "-h "+dead.IP+" PING"), "mymaster", "shop")+" 2>&1 | grep -c 'Connection refused'", "1")
 		s.awaitHealthy()
 		dead.run("! systemctl start gosentinel-backup@shop")
 		require.NotContains(t, dead.run("ls -R /var/lib/gosentinel-backup"), "manifest.json")

@@ -22,6 +22,9 @@ type Evidence struct {
 
 	LoginRejected bool // some Sentinel rejects the proxy's password
 	HasLease      bool
+
+	// LockedOut says that cluster nodes reject the proxy's password, and that it has no majority of the masters.
+	LockedOut bool
 }
 
 // MissesMajority reports whether the Sentinels that the proxy does not reach could grant a lease to another proxy.
@@ -30,6 +33,9 @@ func (e Evidence) MissesMajority() bool {
 }
 
 func (e Evidence) reason() string {
+	if e.LockedOut {
+		return "cluster nodes reject its password, as after the removal of its host from the cluster"
+	}
 	if e.MasterFails && e.MasterSighted {
 		return "it cannot connect to the master, which responds to a Sentinel"
 	}

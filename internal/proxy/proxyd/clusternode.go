@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -134,8 +135,12 @@ func (n *clusterNode) converse(ctx context.Context, keys *keys, tell chan<- opin
 	c := &asker{conn: conn, patience: timeout}
 	var rejected error // the default user may still allow the queries
 	if words := keys.login.Load().command(); words != nil {
-		if _, rejected = c.do(words...); c.broken {
+		var v resp.Value
+		if v, rejected = c.do(words...); c.broken {
 			return rejected
+		}
+		if isWrongPassword(v) {
+			rejected = loginError{rejected}
 		}
 	}
 	o := opinion{from: n}
@@ -188,6 +193,13 @@ func (n *clusterNode) converse(ctx context.Context, keys *keys, tell chan<- opin
 		c.patience = min(max(nodeTimeout, pollSlack*(engine.Now()-o.polledAt)), engine.SlowServerTimeout)
 		n.rest(ctx)
 	}
+}
+
+// loginError is a node's rejection of the proxy's password.
+type loginError struct{ error }
+
+func isWrongPassword(v resp.Value) bool {
+	return v.Kind == resp.Error && strings.HasPrefix(v.Str, "WRONGPASS")
 }
 
 // serverLogin is the proxy's own login to data servers. Connections that carry client commands

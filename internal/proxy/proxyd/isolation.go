@@ -12,6 +12,7 @@ import (
 
 	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/proxy/isolation"
+	"gosentinel/internal/proxy/managed"
 	"gosentinel/internal/sys/redial"
 )
 
@@ -116,17 +117,39 @@ func (l *loop) newestReport() *serverReport {
 	return newest
 }
 
-func (l *loop) setVerdict(next isolationVerdict) {
-	if next == l.isolation.verdict {
+func (l *loop) setVerdict(next isolationVerdict) { l.publishVerdict(&l.isolation.verdict, next) }
+
+// checkLockout isolates the proxy of a host that apply has removed from a cluster while it was down.
+// Its requests could only wait. A password that fails at all nodes of a known cluster affects all proxies alike.
+//
+// Rule: P-117.
+func (l *shards) checkLockout(now time.Duration) {
+	var isRejected, isAccepted bool
+	for _, n := range l.nodes {
+		_, rejects := errors.AsType[loginError](n.err)
+		isRejected, isAccepted = isRejected || rejects, isAccepted || (n.err == nil && !n.heardAt.IsZero())
+	}
+	lockedOut := isRejected && l.set.ManagedBy == managed.Apply
+	if lockedOut && l.now != nil {
+		votes, _ := l.doubts()
+		lockedOut = isAccepted && 2*votes <= len(l.now.Shards)
+	}
+	reason := l.lockout.Observe(now, isolation.Evidence{LockedOut: lockedOut}, l.set.Hold)
+	l.publishVerdict(&l.verdict, isolationVerdict{reason: reason, readOnly: reason != ""})
+}
+
+// publishVerdict replaces the current verdict, and passes a change to the listeners.
+func (t *tracking) publishVerdict(current *isolationVerdict, next isolationVerdict) {
+	if next == *current {
 		return
 	}
 	if next.reason == "" {
-		l.log.Warn("the proxy is no longer isolated; accepting remote clients again")
+		t.log.Warn("the proxy is no longer isolated; accepting remote clients again")
 	} else {
-		l.log.Warn(next.err().Error()+"; refusing remote clients so that they use another proxy; check the network", "read-only-too", next.readOnly)
+		t.log.Warn(next.err().Error()+"; refusing remote clients so that they use another proxy; check the network", "read-only-too", next.readOnly)
 	}
-	l.isolation.verdict = next
-	newest(l.verdicts, next)
+	*current = next
+	newest(t.verdicts, next)
 }
 
 func (w *isolationWatch) startTest(ctx context.Context, l *loop, master string, replicas []string) {

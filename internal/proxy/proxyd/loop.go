@@ -330,7 +330,7 @@ func (l *loop) answer(ctx context.Context, s *sentinel, to asked, v resp.Value) 
 		return // the proxy does not depend on the reply
 	}
 	if what == askHello {
-		s.rejectsLogin = v.Kind == resp.Error && strings.HasPrefix(v.Str, "WRONGPASS")
+		s.rejectsLogin = isWrongPassword(v)
 	}
 	// Only the read-only endpoint requires SENTINEL REPLICAS, so existing ACLs may not allow it.
 	if what != askReplicas || l.readOnly {

@@ -12,6 +12,7 @@ import (
 
 	"gosentinel/cluster"
 	"gosentinel/internal/proxy/engine"
+	"gosentinel/internal/proxy/isolation"
 	"gosentinel/internal/wire/resp"
 )
 
@@ -36,6 +37,8 @@ type shards struct {
 
 	confirmations confirmations
 	probes        map[string]*masterProbe // by the master's name
+	lockout       isolation.Detector
+	verdict       isolationVerdict
 
 	timeout time.Duration // cluster-node-timeout, the longest that a node has told
 	hurryAt time.Time     // when all were last asked since somebody waits
@@ -97,6 +100,7 @@ func (l *shards) run(ctx context.Context) {
 		case <-timer.C:
 			l.look(ctx)
 			l.probeMasters(ctx)
+			l.checkLockout(engine.Now())
 		}
 	}
 }
@@ -388,13 +392,13 @@ func (l *shards) status() resp.Value {
 	if l.now != nil {
 		masters, nodes = len(l.now.Shards), len(l.now.Nodes)
 	}
-	return pairsOf(append([][2]string{{"state", state}, {"master", l.shardMaster()}, {"masters", strconv.Itoa(masters)}, {"nodes", strconv.Itoa(nodes)},
+	return pairsOf(slices.Concat([][2]string{{"state", state}, {"master", l.shardMaster()}, {"masters", strconv.Itoa(masters)}, {"nodes", strconv.Itoa(nodes)},
 		{"connected-nodes", strconv.Itoa(l.currentSnapshot().sources)}, {"clients", strconv.Itoa(l.engine.Clients(engine.Main))},
-		{"read-only-clients", strconv.Itoa(l.engine.Clients(engine.ReadOnly))}}, l.exposure.statusFields()...))
+		{"read-only-clients", strconv.Itoa(l.engine.Clients(engine.ReadOnly))}}, l.exposure.statusFields(), l.verdict.statusFields()))
 }
 
 func (l *shards) currentSnapshot() snapshot {
-	state := snapshot{nodes: l.published}
+	state := snapshot{nodes: l.published, isolated: l.verdict.err()}
 	if l.now != nil && l.set.Shard == "" {
 		state.unassigned = cluster.Slots - l.now.Covered
 	}

@@ -2,8 +2,10 @@ package proxyd
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -11,6 +13,8 @@ import (
 
 	"gosentinel/cluster"
 	"gosentinel/internal/proxy/engine"
+	"gosentinel/internal/proxy/isolation"
+	"gosentinel/internal/proxy/managed"
 	"gosentinel/replication"
 )
 
@@ -43,6 +47,56 @@ func TestANodeOfAnotherCluster(t *testing.T) {
 	says(other, node("b", 2, 2, rest), node("a", 1, 1, half))
 	require.NoError(t, other.err)
 	require.WithinDuration(t, time.Now(), other.heardAt, time.Minute)
+}
+
+// Rule: P-117.
+func TestProxyOfARemovedClusterHostRefusesClients(t *testing.T) {
+	ctx, end := context.WithCancel(t.Context())
+	end() // no node is polled
+	rejects, down := loginError{errors.New("WRONGPASS")}, errors.New("connection refused")
+	for name, tc := range map[string]struct {
+		owner   managed.Owner
+		isKnown bool // the proxy has had a topology
+		errs    [3]error
+		refuses bool
+	}{
+		"its own nodes wait":       {managed.Apply, false, [3]error{down, rejects, rejects}, true},
+		"its own node runs":        {managed.Apply, true, [3]error{nil, rejects, rejects}, true},
+		"one node is outdated":     {managed.Apply, true, [3]error{nil, nil, rejects}, false},
+		"the others are down":      {managed.Apply, true, [3]error{nil, down, down}, false},
+		"its user has been broken": {managed.Apply, true, [3]error{rejects, rejects, rejects}, false},
+		"a self-managed cluster":   {managed.Operator, false, [3]error{down, rejects, rejects}, false},
+	} {
+		l := newShards(&Settings{ManagedBy: tc.owner}, nil, slog.New(slog.DiscardHandler))
+		l.engine = idleEngine(t)
+		var table []cluster.Node
+		for k := range tc.errs {
+			table = append(table, cluster.Node{ID: strconv.Itoa(k), Master: true, Epoch: uint64(k + 1), Slots: []cluster.Range{{First: k, Last: k}}})
+			l.nodes = append(l.nodes, &clusterNode{addr: strconv.Itoa(k)})
+		}
+		respond := func(k int) {
+			own := slices.Clone(table)
+			own[k].Myself = true
+			l.hear(ctx, &opinion{from: l.nodes[k], nodes: own})
+		}
+		if tc.isKnown {
+			respond(0)
+		}
+		for k, err := range tc.errs {
+			if err == nil {
+				respond(k)
+			}
+			l.nodes[k].err = err
+		}
+		l.checkLockout(0)
+		require.False(t, l.verdict.refuses(engine.Main), name)
+		l.checkLockout(isolation.MinGrace)
+		require.Equal(t, tc.refuses, l.verdict.refuses(engine.Main), name)
+		respond(0)
+		respond(1)
+		l.checkLockout(isolation.MinGrace)
+		require.False(t, l.verdict.refuses(engine.Main), name)
+	}
 }
 
 // Rule: O-132.
