@@ -22,9 +22,6 @@ type Evidence struct {
 
 	LoginRejected bool // some Sentinel rejects the proxy's password
 	HasLease      bool
-
-	// LockedOut says that cluster nodes reject the proxy's password, and that it has no majority of the masters.
-	LockedOut bool
 }
 
 // MissesMajority reports whether the Sentinels that the proxy does not reach could grant a lease to another proxy.
@@ -33,9 +30,6 @@ func (e Evidence) MissesMajority() bool {
 }
 
 func (e Evidence) reason() string {
-	if e.LockedOut {
-		return "cluster nodes reject its password, as after the removal of its host from the cluster"
-	}
 	if e.MasterFails && e.MasterSighted {
 		return "it cannot connect to the master, which responds to a Sentinel"
 	}
@@ -65,7 +59,11 @@ type Detector struct {
 //
 // Rule: P-117.
 func (d *Detector) Observe(now time.Duration, e Evidence, hold time.Duration) string {
-	reason := e.reason()
+	return d.Confirm(now, e.reason(), hold)
+}
+
+// Confirm is Observe for a reason that the caller has found, or "".
+func (d *Detector) Confirm(now time.Duration, reason string, hold time.Duration) string {
 	if reason == "" {
 		d.suspected = false
 		return ""

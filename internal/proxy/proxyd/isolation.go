@@ -134,7 +134,11 @@ func (l *shards) checkLockout(now time.Duration) {
 		votes, _ := l.doubts()
 		lockedOut = isAccepted && 2*votes <= len(l.now.Shards)
 	}
-	reason := l.lockout.Observe(now, isolation.Evidence{LockedOut: lockedOut}, l.set.Hold)
+	reason := ""
+	if lockedOut {
+		reason = "cluster nodes reject its password, as after the removal of its host from the cluster"
+	}
+	reason = l.lockout.Confirm(now, reason, l.set.Hold)
 	l.publishVerdict(&l.verdict, isolationVerdict{reason: reason, readOnly: reason != ""})
 }
 
