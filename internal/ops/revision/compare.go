@@ -53,8 +53,7 @@ func (h History) Compare(c Copy, delivered []byte) (Verdict, Revision) {
 		if c.ShallowAt.Before(last.Time) {
 			return Undoes, last
 		}
-		// Whichever revision the copy descends from, it undoes nothing if it leaves all changed lines alone.
-		if len(h) < MaxRevisions && !h.undoesAfter(0, c, delivered) {
+		if len(h) < MaxRevisions && !h.undoesAfterAny(c, delivered) {
 			return Keeps, last
 		}
 		return NeedsHistory, last
@@ -99,6 +98,17 @@ func (h History) undoesAfter(base int, c Copy, delivered []byte) bool {
 	}
 	unseen, isWhole := h[base+1:].netChange(c.Name)
 	return isWhole || c.changesAny(unseen, delivered)
+}
+
+// undoesAfterAny tries every revision as the base. The first is not enough, because a line that was
+// added and removed since then is no change from it.
+func (h History) undoesAfterAny(c Copy, delivered []byte) bool {
+	for base := range h {
+		if h.undoesAfter(base, c, delivered) {
+			return true
+		}
+	}
+	return false
 }
 
 // undoesOtherBranch reports whether the copy lacks a change that is committed only outside its own

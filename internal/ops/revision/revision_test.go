@@ -57,6 +57,8 @@ func TestCompare(t *testing.T) {
 		{"shallow clone after another fetch", "a ab", "ac", "1 2", "ac | ab", 3, NeedsHistory},
 		{"later shallow clone", "a b", "a", "", "a", 3, NeedsHistory},
 		{"shallow clone that keeps every change", "a ab", "abc", "", "abc", 3, Keeps},
+		{"shallow clone from before a deletion", "a ab a", "abc", "", "abc", 4, NeedsHistory},
+		{"shallow clone from before a deletion and another change", "a ab ad", "abdc", "", "abdc", 4, NeedsHistory},
 		{"earlier shallow clone", "a b", "c", "", "c", 1, Undoes},
 		{"export of a new version", "a b", "c", "", "", 0, Unverified},
 		{"export of an old version", "a b", "a", "", "", 0, Undoes},
