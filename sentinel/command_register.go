@@ -77,6 +77,10 @@ func (c *Core) registration(m *master, role membership.Role, reason string, reli
 	if newest > 0 {
 		fields = append(fields, resp.Str(membership.NewestRevision), resp.Str(strconv.FormatInt(newest, 10)))
 	}
+	memory := m.currentInstance().resources()
+	if memory != nil && memory.MaxMemoryBytes > 0 {
+		fields = append(fields, resp.Str(membership.MasterLimit), resp.Str(strconv.FormatInt(memory.MaxMemoryBytes, 10)))
+	}
 	return resp.Pairs(fields...)
 }
 

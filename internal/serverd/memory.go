@@ -40,6 +40,7 @@ type limitRecord struct {
 type hostLimit struct {
 	system     fs.FS // has proc and sys
 	bytes      int64 // 0 means no limit
+	ofMaster   int64 // the master's limit according to the Sentinels, or 0
 	measuredAt time.Time
 }
 
@@ -88,8 +89,11 @@ func (s *supervisor) followMemory(config *serverConfig) {
 		}
 		memory := membership.HostMemory{
 			Share: memoryShare(l.system, serversBeside(s.Argv[1])), Present: l.bytes, Used: info.Number("used_memory") - info.Number("mem_not_counted_for_evict"),
-			WouldEvict:  hasKeys && !strings.EqualFold(cmp.Or(config.value("maxmemory-policy"), "noeviction"), "noeviction"),
-			IsUnbounded: !isMaster || l.measuredAt.IsZero(),
+			WouldEvict:    hasKeys && !strings.EqualFold(cmp.Or(config.value("maxmemory-policy"), "noeviction"), "noeviction"),
+			HasJustLoaded: isMaster && l.measuredAt.IsZero(),
+		}
+		if !isMaster {
+			memory.MasterLimit = l.ofMaster
 		}
 		l.measuredAt = time.Now()
 		s.setHostLimit(memory.Limit())
@@ -107,7 +111,7 @@ func (s *supervisor) setHostLimit(bytes int64) {
 	if bytes == 0 {
 		err = os.Remove(file)
 	} else {
-		s.Log.Info("derived maxmemory from this host's memory", "bytes", bytes)
+		s.Log.Info("derived maxmemory from this host's memory or the master's limit", "bytes", bytes)
 		text, _ := json.Marshal(limitRecord{limitVersion, bytes}) // it has only numbers
 		err = saveDurably(file, append(text, '\n'))
 	}

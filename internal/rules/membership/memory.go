@@ -6,6 +6,9 @@ import "math/bits"
 // a comment, so that a supervisor before 0.9.0 ignores it.
 const HostLimitLine = "# gosentinel server derives maxmemory from this host's memory, unless a line sets it."
 
+// MasterLimit is the field of the reply to SENTINEL REGISTER that has the master's maxmemory, if it has one.
+const MasterLimit = "master-maxmemory"
+
 // MemoryShare is the maxmemory for one of a host's servers. It leaves half of the memory for forks,
 // replication buffers and the other programs. perServer is the limit of the server's own cgroup, or 0.
 //
@@ -25,20 +28,26 @@ func MemoryNeeded(used int64) int64 { return used + max(used/4, 4*mebibyte) }
 // IsNearLimit ignores the small changes of a host's memory that come with another kernel.
 func IsNearLimit(a, b int64) bool { return max(a-b, b-a) <= b/20 }
 
-// HostMemory describes a server that has the group's data, and whose limit comes from its own host alone.
+// HostMemory describes a server that has the group's data, and whose supervisor derives its limit.
 type HostMemory struct {
 	// Share is the result of MemoryShare. Present is the derived limit that the server has, or 0.
 	Share, Present, Used int64
 	// WouldEvict says that the server has keys and an eviction policy.
 	WouldEvict bool
-	// IsUnbounded says that the data can have grown regardless of Present, as on a replica.
-	IsUnbounded bool
+	// MasterLimit is the maxmemory of a replica's master, or 0.
+	MasterLimit int64
+	// HasJustLoaded says that a master's data can have grown regardless of Present, as in a restore.
+	HasJustLoaded bool
 }
 
-// Limit returns the server's maxmemory in whole MiB, or 0 for none.
+// Limit returns the server's maxmemory, or 0 for none.
 //
 // Rule: M-141.
 func (h HostMemory) Limit() int64 {
+	// A replica holds whatever its master accepts. A limit that followed its use would grow with each failover.
+	if h.MasterLimit > 0 {
+		return h.MasterLimit
+	}
 	// Hosts of one size report slightly different totals, and should get the same limit.
 	const significantBits = 5
 	dropped := max(bits.Len64(uint64(h.Share))-significantBits, 0)
@@ -49,9 +58,8 @@ func (h HostMemory) Limit() int64 {
 	case share >= needed, h.Present > 0 && share > h.Present:
 		limit = share
 	}
-	// The master has a larger host, and a failover to this one must not stop the writes. The same
-	// data differs by up to a tenth between servers, so a full group does not raise its own limit.
-	if limit > 0 && h.IsUnbounded && h.Used > limit+limit/10 {
+	// The same data differs by up to a tenth after loading, so a full server does not raise its own limit.
+	if limit > 0 && h.HasJustLoaded && h.Used > limit+limit/10 {
 		return (needed/mebibyte + 1) * mebibyte
 	}
 	return limit
