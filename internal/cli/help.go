@@ -68,7 +68,7 @@ var helpGroups = []struct{ title, names string }{
 	{"Inspect and diagnose", "status doctor explain history events check-config replay"},
 	{"Operate", "cli failover maintenance ack config master forget finish-migration merge-config"},
 	{"Back up and undo", "backup restore journal"},
-	{"Services, probes and containers", "proxy server ready wait check-write copy-binary"},
+	{"Services, probes and containers", "proxy install-proxy restart-proxies server ready wait check-write copy-binary"},
 	{"Other", "help version completion"},
 }
 

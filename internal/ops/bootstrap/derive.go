@@ -175,11 +175,7 @@ func (d *deployment) withPasswords(config []byte) ([]byte, error) {
 		if !fileName.MatchString(words[1]) || slices.Contains(hostplan.InternalPasswords, file) {
 			return nil, fmt.Errorf("%s:%d: cannot keep a password file for the user %q; choose another name", filepath.Join(d.root, "server.conf"), number, words[1])
 		}
-		if d.private[file] == nil {
-			d.private[file] = newPassword()
-			d.record.noteGenerated(d.private[file])
-			d.generated = append(d.generated, filepath.Join(d.root, privateDir, file))
-		}
+		d.generatePassword(file)
 		line = strings.TrimSpace(line)
 		for _, password := range hostplan.Passwords(d.private[file]) {
 			line += " " + acl.HashRule(password.Reveal())
@@ -187,6 +183,16 @@ func (d *deployment) withPasswords(config []byte) ([]byte, error) {
 		lines = append(lines, line)
 	}
 	return []byte(strings.Join(lines, "\n")), nil
+}
+
+// generatePassword creates a password file unless it exists.
+func (d *deployment) generatePassword(file string) {
+	if d.private[file] != nil {
+		return
+	}
+	d.private[file] = newPassword()
+	d.record.noteGenerated(d.private[file])
+	d.generated = append(d.generated, filepath.Join(d.root, privateDir, file))
 }
 
 func (d *deployment) lacksPassword(words []string) bool {

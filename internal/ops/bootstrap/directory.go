@@ -220,9 +220,11 @@ func (d *deployment) save(now time.Time) (map[string]hostplan.Files, error) {
 	if err != nil {
 		return nil, err
 	}
-	all := map[string]directory{".": maps.Clone(d.shared), privateDir: d.private, scriptsDir: d.folders[scriptsDir], clientsDir: {}, removedDir: {}}
-	maps.Copy(all[clientsDir], d.stored[clientsDir])
-	maps.Copy(all[clientsDir], d.clientDirectory())
+	err = d.addProxySecrets(now)
+	if err != nil {
+		return nil, err
+	}
+	all := map[string]directory{".": maps.Clone(d.shared), privateDir: d.private, scriptsDir: d.folders[scriptsDir], clientsDir: d.clientDirectory(), removedDir: {}}
 	d.private[groupFile], d.private[layoutFile] = d.encode(), []byte(layoutVersion)
 	for _, host := range d.removed {
 		all[removedDir][hostDir(host)] = nil

@@ -104,17 +104,15 @@ func without(hosts, excluded []string) []string {
 // VerifiedName is the name that applications expect in a host's certificate.
 func (g Group) VerifiedName(host string) string { return cmp.Or(g.Endpoint, host) }
 
-// LocalPort is the loopback port of HAProxy on an application's host. It depends on the name, because HAProxy
-// would silently share one port between two groups. The range is below the ephemeral ports, and has no default port.
-func (g Group) LocalPort() int { return 21000 + 2*int(crc32.ChecksumIEEE([]byte(g.Name))%2500) }
+// LocalPort is the loopback port of the proxy on an application's host. It depends on the name, so that one
+// host can use several groups. The range is below the ephemeral ports, and has no default port.
+func (g Group) LocalPort() int { return 28000 + int(crc32.ChecksumIEEE([]byte(g.Name))%4000) }
 
-// VerdictPort is the loopback port at which that HAProxy serves its own health checks.
-func (g Group) VerdictPort() int { return g.LocalPort() + 1 }
+// haproxyPort is the loopback port in the haproxy.cfg of 0.8.0.
+func (g Group) haproxyPort() int { return 21000 + 2*int(crc32.ChecksumIEEE([]byte(g.Name))%2500) }
 
-// HostNames returns the hosts that are not IP addresses.
-func (g Group) HostNames() []string {
-	return slices.DeleteFunc(slices.Clone(g.Hosts), func(host string) bool { return !isName(host) })
-}
+// ProxyFile is the name of the local proxy's file, in clients and on the application hosts.
+func (g Group) ProxyFile() string { return "proxy-" + g.Name + ".conf" }
 
 func (g Group) urlHost() string { return g.VerifiedName(g.Hosts[0]) }
 

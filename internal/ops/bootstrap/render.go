@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"embed"
 	"errors"
-	"net/url"
 	"path"
 	"path/filepath"
 	"slices"
@@ -16,7 +15,6 @@ import (
 
 	"gosentinel/internal/base/invariant"
 	"gosentinel/internal/ops/defaults"
-	"gosentinel/internal/ops/hostplan"
 	"gosentinel/internal/wire/syntax"
 )
 
@@ -36,6 +34,9 @@ type view struct {
 	// FormerURLHost is the host that clients/url named until its removal, or "".
 	FormerURLHost string
 	Node          nodeView
+	// ProxyObstacle says why the directory has no file for the local proxies, or is "".
+	ProxyObstacle string
+	HasHAProxy    bool // 0.8.0 has written clients/haproxy.cfg
 }
 
 func (d *deployment) view() view {
@@ -50,7 +51,7 @@ var templates = sync.OnceValue(func() *template.Template {
 	return template.Must(template.New("").Funcs(functions).ParseFS(templateFiles, "templates/*"))
 })
 
-func render(name string, v view) []byte {
+func render(name string, v any) []byte {
 	var text bytes.Buffer
 	err := templates().ExecuteTemplate(&text, name, v)
 	invariant.That(err == nil, "M-20", "template %s: %v", name, err)
@@ -110,26 +111,14 @@ func (d *deployment) expand(text []byte, host string) []byte {
 	return expanded
 }
 
-func (d *deployment) clientDirectory() directory {
-	// Clients take a whole file as their password.
-	current := func(name string) string { return hostplan.Passwords(d.private[name])[0].Reveal() }
-	v := d.view()
-	v.Password = url.User(current("app.pass")).String()
-	files := directory{
-		"app.pass": []byte(current("app.pass")), "viewer.pass": []byte(current("viewer.pass")),
-		"url": render("url", v), "profile": d.expand(render("client-profile", v), v.Host), "prometheus.yml": render("prometheus", v),
-		"haproxy.cfg": render("haproxy.cfg", v), "local-url": render("local-url", v),
-	}
-	if !d.NoTLS {
-		files["ca.crt"] = d.private["ca.crt"]
-	}
-	return files
-}
-
 // ConnectionSteps tells the user how to connect applications to a new group.
 func (d *Directory) ConnectionSteps() string { return d.instructions("connect") }
 
 // HostChangeSteps tells the user what the application hosts need after hosts were added or removed.
 func (d *Directory) HostChangeSteps() string { return d.instructions("hosts-changed") }
 
-func (d *deployment) instructions(name string) string { return string(render(name, d.view())) }
+func (d *deployment) instructions(name string) string {
+	v := d.view()
+	v.ProxyObstacle, v.HasHAProxy = d.proxyObstacle(), d.stored[clientsDir]["haproxy.cfg"] != nil
+	return string(render(name, v))
+}

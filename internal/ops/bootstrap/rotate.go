@@ -47,8 +47,12 @@ func (d *Directory) ApplyCommand(options string) string {
 func (d *Directory) HandOut(name string) string {
 	switch name {
 	case "app.pass":
-		return "Give the applications the new " + localPath(d.root, clientsDir, "local-url") + ", " + localPath(d.root, clientsDir, "url") +
-			" or " + localPath(d.root, clientsDir, name) + "."
+		return "Give the applications the new " + localPath(d.root, clientsDir, "app-url") + ", or the new version of the file in " + localPath(d.root, clientsDir) + " that they use."
+	case ProxyPassword:
+		if obstacle := d.proxyObstacle(); obstacle != "" {
+			return "This directory cannot supply the new " + d.ProxyFile() + ": " + obstacle + "."
+		}
+		return "Copy the new " + localPath(d.root, clientsDir, d.ProxyFile()) + " to each application host, and run there: sudo gosentinel install-proxy " + d.ProxyFile()
 	case "viewer.pass":
 		return "Give Prometheus and the users of the dashboard and the read-only profile the new " + localPath(d.root, clientsDir, name) + "."
 	}

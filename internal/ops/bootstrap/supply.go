@@ -11,7 +11,10 @@ import (
 // supply returns the shared files with the defaults of this release, for one host. The operator's files stay as they are.
 //
 // Rule: M-51.
-func (d *deployment) supply(host string) defaults.Result {
+func (d *deployment) supply(host string) defaults.Result { return d.defaults(host).Supply() }
+
+// defaults describes the directory to package defaults, for one host.
+func (d *deployment) defaults(host string) defaults.Directory {
 	dir := defaults.Directory{
 		Name: d.Name, HostPath: path.Join(ConfigRoot, d.Name),
 		Files: map[string]string{}, Templates: map[string]string{}, Own: map[string]string{},
@@ -24,7 +27,7 @@ func (d *deployment) supply(host string) defaults.Result {
 			dir.Own[name] = string(text)
 		}
 	}
-	return dir.Supply()
+	return dir
 }
 
 // ReleaseChanges compares the hosts' installed files with this release's defaults. It returns the changes that some host

@@ -27,7 +27,7 @@ func (d *Directory) Warnings() (warnings []string) {
 	var readable, tracked []string
 	listed, _ := d.git("", "ls-files", "-z") // Revise reports a git that fails
 	inGit := strings.Split(string(listed), "\x00")
-	for _, pattern := range []string{"private/*.key", "*/*.pass", "*/tls.key", "clients/*url", "renewed/*/*/tls.key"} {
+	for _, pattern := range []string{"private/*.key", "*/*.pass", "*/tls.key", "clients/*url", "clients/proxy-*.conf", "renewed/*/*/tls.key"} {
 		names, _ := fs.Glob(d.disk.FS(), pattern) // the patterns are valid
 		for _, name := range names {
 			if !d.protect(name) {

@@ -14,13 +14,14 @@ type Change struct {
 	Grant string
 	// Requires has the settings, each with a value of one word, without which the change is not safe.
 	Requires []string
-	// DeclinedBy has the marks of an operator who has followed the release's other upgrade steps, and thus
-	// has left out this optional one on purpose.
-	DeclinedBy []string
+	// Follows is the key of a line without which the added line would be an error.
+	Follows string
+	// OpensPort says that the change admits clients without a certificate, so every user must have a password.
+	OpensPort bool
 }
 
-// changes must describe every change of a template's directives, oldest first. Editions after 8 need no DeclinedBy,
-// because their upgrades ask for no edit.
+// changes must describe every change of a template's directives, oldest first. The exception is the tcp-keepalive
+// of edition 8, which stays because that edition's HAProxy needs it.
 //
 // Rule: M-51, M-68.
 var changes = []Change{
@@ -44,13 +45,14 @@ var changes = []Change{
 	// Edition 7 also added unreachable-after, which is never supplied. It loses writes without synchronous mode and
 	// overrides a longer timeout, and the files show neither if the operator has used config set.
 
-	{
-		Edition: 8, File: "server.conf", Key: "tcp-keepalive",
-		DeclinedBy: []string{`(?m)^user exporter .*\+cluster\|info`, `(?m)^user viewer .*\+sentinel\|slaves`},
-	},
 	{Edition: 8, File: "server.conf", Key: "user exporter", Grant: "+cluster|info"},
 	{Edition: 8, File: "sentinel.conf", Key: "user viewer", Grant: "+sentinel|slaves"},
 
 	{Edition: 9, File: "sentinel.conf", Key: "#gosentinel managed-by app", Requires: []string{"#gosentinel proxy app master NAME"}},
 	{Edition: 9, File: "sentinel.conf", Key: "#gosentinel managed-by app", Requires: []string{"#gosentinel proxy app cluster NAME"}},
+	{Edition: 9, File: "server.conf", Key: "user local-proxy"},
+	{Edition: 9, File: "sentinel.conf", Key: "user local-proxy"},
+	{Edition: 9, File: "sentinel.conf", Key: "#gosentinel user-pass-file local-proxy", Follows: "user local-proxy"},
+	{Edition: 9, File: "server.conf", Key: "tls-auth-clients", OpensPort: true},
+	{Edition: 9, File: "server.conf", Key: "user app", Grant: "+cluster|slots +cluster|shards +cluster|nodes +cluster|info"},
 }

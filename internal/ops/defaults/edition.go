@@ -14,6 +14,9 @@ type Edition int
 // Current is the edition that init writes. Raise it with the first change of a template after a release.
 const Current Edition = 9
 
+// LocalProxies is the first edition whose applications use local proxies instead of HAProxy.
+const LocalProxies Edition = 9
+
 const oldest Edition = 3
 
 // Stamp returns the line with which init records a file's edition. It is a comment, so that earlier releases
@@ -34,8 +37,8 @@ var marks = map[Edition][]string{
 	8: {"# this closes the idle connections", "# while there is a spare replica, a master", "+sentinel|replicas +sentinel|slaves +sentinel|sentinels"},
 }
 
-// edition returns the edition of the templates from which init wrote a file.
-func (d Directory) edition(file string) Edition {
+// Edition returns the edition of the templates from which init wrote a file.
+func (d Directory) Edition(file string) Edition {
 	// A file's own stamp comes first, because the file may have been copied from another directory.
 	own := stampOf(d.Files[file])
 	if own != 0 {
@@ -70,13 +73,10 @@ func (d Directory) normalized() string {
 	return all.String()
 }
 
-// isDeclined reports whether the operator has left out a line on purpose, which includes commenting it out.
+// isDeclined reports whether the operator has commented out a line that an upgrade step added.
 func (d Directory) isDeclined(c Change) bool {
 	text := d.normalized()
 	commented := `(?m)^#[# ]*` + regexp.QuoteMeta(strings.ToLower(strings.TrimPrefix(c.Key, "#"))) + ` \S+$`
 	wasUpgradeStep := c.Edition <= 8 // the templates have had examples in comments, which are no choice
-	if wasUpgradeStep && regexp.MustCompile(commented).MatchString(text) {
-		return true
-	}
-	return slices.ContainsFunc(c.DeclinedBy, func(mark string) bool { return regexp.MustCompile(mark).MatchString(text) })
+	return wasUpgradeStep && regexp.MustCompile(commented).MatchString(text)
 }

@@ -63,7 +63,7 @@ func (d Directory) Supply() Result { return d.supply(changes) }
 func (d Directory) supply(all []Change) Result {
 	result := Result{Files: map[string]string{}}
 	for _, name := range slices.Sorted(maps.Keys(d.Files)) {
-		f := &file{Directory: d, name: name, edition: d.edition(name), lines: parse(name, d.Files[name]), template: parse(name, d.Templates[name])}
+		f := &file{Directory: d, name: name, edition: d.Edition(name), lines: parse(name, d.Files[name]), template: parse(name, d.Templates[name])}
 		for _, c := range all {
 			if c.File == name {
 				c.Key = strings.ReplaceAll(c.Key, "NAME", d.Name)
@@ -151,6 +151,13 @@ func (f *file) add(c Change) {
 	wanted, isWanted := last(f.template, c.Key)
 	all, isComplete := f.effective()
 	if !isWanted || index(all, c.Key) >= 0 || f.isDeclined(c) {
+		return
+	}
+	if c.Follows != "" && index(all, c.Follows) < 0 {
+		return
+	}
+	if c.OpensPort && (!isComplete || !requiresLogin(all)) {
+		f.withhold("%s may admit clients without a password, so apply does not add %s, which local proxies and cluster libraries need; add it once every user has a password", f.name, wanted.text)
 		return
 	}
 	// A program refuses to start if a user is defined twice, or beside an ACL file.

@@ -7,7 +7,7 @@ import (
 )
 
 // internalUsers are those that the group itself needs.
-var internalUsers = []string{"user default", "user peer", "user replica", "user sentinel", "user server"}
+var internalUsers = []string{"user default", "user local-proxy", "user peer", "user replica", "user sentinel", "user server"}
 
 var aliases = map[string]string{"allcommands": "+@all", "nocommands": "-@all", "allkeys": "~*", "allchannels": "&*"}
 
@@ -58,6 +58,15 @@ func isOn(rules []string) (on bool) {
 		on = rule == "on" || (on && rule != "off" && rule != "reset")
 	}
 	return on
+}
+
+// requiresLogin reports whether a server's lines define all its users, and no enabled user lacks a password.
+// A user's line without any password rule gets a generated password.
+func requiresLogin(lines []line) bool {
+	isOpen := func(l line) bool {
+		return l.sets("user") && len(l.words) > 1 && isOn(rulesOf(l)) && slices.Contains(rulesOf(l), "nopass")
+	}
+	return index(lines, "user default") >= 0 && index(lines, "aclfile") < 0 && !slices.ContainsFunc(lines, isOpen)
 }
 
 // isNarrowed reports whether the operator has taken anything from the rules that init wrote.

@@ -34,5 +34,5 @@ func (r *run) checkClients(context.Context) error {
 		return nil
 	}
 	return fmt.Errorf("the applications' URL named %s, whose proxy still has %s. Give the new clients/url to the applications, "+
-		"or install the new clients/haproxy.cfg on their hosts. If they can reach another host, add --force", name, plural.Count(int(clients), "client"))
+		"or move them to a local proxy. If they can reach another host, add --force", name, plural.Count(int(clients), "client"))
 }

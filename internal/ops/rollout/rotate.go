@@ -296,7 +296,8 @@ func (r *run) reportRotation() {
 			complete = append(complete, name)
 			continue
 		}
-		r.Print(r.dir.HandOut(name) + " The old password works until you run: " + r.retireCommand(name))
+		r.Print(r.dir.HandOut(name))
+		r.Print("The old password works until you run: " + r.retireCommand(name))
 	}
 	if complete != nil {
 		r.Print("The hosts accept only the current password of " + secretList(complete...) + ".")

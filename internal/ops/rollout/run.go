@@ -139,7 +139,8 @@ func Run(ctx context.Context, dir *bootstrap.Directory, o Options) error {
 
 // clientSteps returns what the application hosts need after this run, or "".
 func (r *run) clientSteps() string {
-	if r.isFirstRun() {
+	knowsProxies := slices.ContainsFunc(r.members, func(m *member) bool { return m.Files()[bootstrap.ProxyPassword] != nil })
+	if r.isFirstRun() || !knowsProxies {
 		return r.dir.ConnectionSteps()
 	}
 	addsHost := slices.ContainsFunc(r.members, func(m *member) bool { return m.plan.IsNew })

@@ -60,6 +60,9 @@ func Run(ctx context.Context, set Settings, reload <-chan Settings, log *slog.Lo
 		close(done)
 	}()
 	go s.tracking.exposure.run(asking, s.tracking)
+	if !s.child { // a Sentinel watches its own proxies
+		go s.monitor.notifyWatchdog(asking)
+	}
 	defer func() {
 		stop()
 		<-done

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -43,7 +44,7 @@ func newConfigs(set *TLS) (*configs, error) {
 		return nil, err
 	}
 	// The system trust store is no fallback: names are not verified, so any public certificate would pass.
-	if option := set.needsCA(); option != "" && set.CAFile == "" && set.CADir == "" {
+	if option := set.needsCA(); option != "" && set.CAFile+set.CADir+set.CAData == "" {
 		return nil, errors.New(option + " needs tls-ca-cert-file or tls-ca-cert-dir")
 	}
 	k := &configs{warnings: material.Warnings}
@@ -53,6 +54,13 @@ func newConfigs(set *TLS) (*configs, error) {
 	}
 	others := material.Client("")
 	others.DynamicRecordSizingDisabled = true
+	if set.ClientData != "" && set.Client.CertFile == "" {
+		pair, err := tls.X509KeyPair([]byte(set.ClientData), []byte(set.ClientData))
+		if err != nil {
+			return nil, fmt.Errorf("tls-client-data needs a certificate and its key: %w", err)
+		}
+		others.Certificates = []tls.Certificate{pair}
+	}
 	if set.Master {
 		k.master = others
 	}

@@ -2,6 +2,7 @@ package proxyd
 
 import (
 	"cmp"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -56,7 +57,8 @@ type Settings struct {
 	Shard           string   // host:port of a node: the address leads to the master of its shard only; "" = to all
 	ClusterUser     string   // for the proxy's own questions to the nodes
 	ClusterPassword string
-	SplitMSet       bool // MSET over several slots is a request for each key
+	NodeTimeout     time.Duration // the cluster's setting, if ClusterUser may not read it; 0 means the servers' default
+	SplitMSet       bool          // MSET over several slots is a request for each key
 
 	TLS TLS
 
@@ -80,6 +82,7 @@ type TLS struct {
 	tlsconf.Settings
 	Listen         []string
 	ReadOnly       []string // as Listen, for the read-only endpoint
+	ClientData     string   // the certificate and key for outgoing connections in PEM, unless files name them
 	Clients        string   // whether they need a certificate: yes, no or optional
 	Master, Others bool     // connections to the master, and to Sentinels, are encrypted
 }
@@ -149,6 +152,11 @@ var options = map[string]option{
 	"master-pass":      {1, text(func(s *Settings) *string { return &s.ClusterPassword })},
 	"master-pass-file": {1, passwordFile("master-pass")},
 
+	"tls-ca-cert-data": {1, value(func(s *Settings) *string { return &s.TLS.CAData }, decodeData)},
+	"tls-client-data":  {1, value(func(s *Settings) *string { return &s.TLS.ClientData }, decodeData)},
+
+	"cluster-node-timeout": {1, millis(func(s *Settings) *time.Duration { return &s.NodeTimeout }, 1, 3600000)},
+
 	"tls-key-file-pass-file":        {1, passwordFile("tls-key-file-pass")},
 	"tls-client-key-file-pass-file": {1, passwordFile("tls-client-key-file-pass")},
 
@@ -206,6 +214,17 @@ func millis(field func(*Settings) *time.Duration, least, most time.Duration) fun
 
 // managedByEnv is the default of managed-by. The chart uses it, so that its proxy.conf suits every image.
 const managedByEnv = "GOSENTINEL_PROXY_MANAGED_BY"
+
+// ControlEnv is the default of control. The systemd unit sets it, so that one file suits the unit and a container.
+const ControlEnv = "GOSENTINEL_PROXY_CONTROL"
+
+func decodeData(word string) (string, error) {
+	data, err := base64.StdEncoding.DecodeString(word)
+	if err != nil {
+		return "", errors.New("expected the content of a PEM file in base64, on one line")
+	}
+	return string(data), nil
+}
 
 func parseOwner(word string) (managed.Owner, error) {
 	owner, err := syntax.Choice(word, string(managed.Apply), string(managed.Helm), string(managed.Operator))
@@ -303,6 +322,9 @@ func Read(name, text string, args []string) (s Settings, wrong []Problem) {
 	}
 	if owner := os.Getenv(managedByEnv); owner != "" {
 		apply(0, managedByEnv+": ", []string{"managed-by", owner})
+	}
+	if control := os.Getenv(ControlEnv); control != "" {
+		apply(0, ControlEnv+": ", []string{"control", control})
 	}
 	for n, line := range syntax.Lines(text) {
 		if words, ok := syntax.Words(line); strings.Contains(strings.TrimSpace(line), "\r") && len(words) == 0 {

@@ -1,6 +1,7 @@
 package proxyd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -57,7 +58,7 @@ type shards struct {
 }
 
 func newShards(set *Settings, keys *keys, log *slog.Logger) *shards {
-	return &shards{tracking: newTracking(set, keys, log), heard: make(chan opinion), timeout: defaultNode, slot: -1, readOnly: set.hasReadOnlyEndpoint()}
+	return &shards{tracking: newTracking(set, keys, log), heard: make(chan opinion), timeout: cmp.Or(set.NodeTimeout, defaultNode), slot: -1, readOnly: set.hasReadOnlyEndpoint()}
 }
 
 // leave always allows a hot restart, because cluster mode has no HOLD.

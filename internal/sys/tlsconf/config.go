@@ -1,6 +1,7 @@
 package tlsconf
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -19,6 +20,7 @@ type Settings struct {
 	Server        KeyPair
 	Client        KeyPair // for outgoing connections; Server is used unless both files are set
 	CAFile, CADir string
+	CAData        string // further CA certificates, in PEM
 	Protocols     string // tls-protocols
 	Ciphers       string // tls-ciphers, for TLS 1.2 and older
 	CipherSuites  string // tls-ciphersuites, for TLS 1.3
@@ -97,6 +99,12 @@ func Load(s Settings) (*Material, error) {
 	cas, err := m.loadCAs(s.CAFile, s.CADir)
 	if err != nil {
 		return nil, err
+	}
+	if s.CAData != "" {
+		m.cas = cmp.Or(m.cas, x509.NewCertPool())
+		if !m.cas.AppendCertsFromPEM([]byte(s.CAData)) {
+			return nil, &Error{Summary: "tls-ca-cert-data has no certificate"}
+		}
 	}
 	for _, own := range [][]tls.Certificate{m.server, m.client} {
 		for i := range own {
