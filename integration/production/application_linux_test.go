@@ -17,47 +17,32 @@ import (
 // Debian's Python has the packaged redis-py, and need not be the first on PATH.
 const debianPython = "/usr/bin/python3"
 
+func needsRedisPy(t *testing.T) {
+	fixture.NeedsRedis(t)
+	fixture.Needs(t, exec.Command(debianPython, "-c", "import redis").Run() == nil, "python3-redis")
+}
+
 // The application follows the printed steps on the fourth host, and uses a library's default options.
 //
-// Rule: M-67.
+// Rule: M-67, M-69.
 func TestApplicationSurvivesAnyHost(t *testing.T) {
 	t.Parallel()
-	fixture.NeedsRedis(t)
-	fixture.Needs(t, exec.Command("/usr/sbin/haproxy", "-v").Run() == nil, "haproxy")
-	fixture.Needs(t, exec.Command("/usr/sbin/nft", "-v").Run() == nil, "nft")
-	fixture.Needs(t, exec.Command(debianPython, "-c", "import redis").Run() == nil, "python3-redis")
+	needsRedisPy(t)
 	t.Run("group", func(t *testing.T) {
 		t.Parallel()
 		s := newSite(t, fixture.Programs)
-		commands := s.commands("Create the group")
-		steps := s.commands("Connect an application")
-		for _, command := range commands {
-			require.Equal(t, steps, printedSteps(s.run(command)), command)
+		for _, command := range s.commands("Create the group") {
+			require.Equal(t, s.commands("Connect an application"), printedSteps(s.run(command)), command)
 		}
-		s.installHAProxy("mymaster", steps)
-		victims := s.hosts[:1] // the first master
-		if tier.Includes(t, tier.NightlyTier) {
-			victims = s.hosts[:3]
+		s.installProxy("mymaster")
+		s.checkThatNoSecretBypassesTheProxy()
+		require.Contains(t, s.runApplication("mymaster", "upgrade", s.hosts[3].upgradeProxies, func() {}), "errors: 0; lost writes: 0")
+		if tier.Includes(t, tier.GateTier) {
+			require.Contains(t, s.loseHostUnderApplication("mymaster", s.hosts[1]), "errors: 0; lost writes: 0", "a replica's host")
+			s.hosts[1].Boot()
+			s.awaitReady(s.hosts[:3]...)
 		}
-		for k, h := range victims {
-			if k > 0 {
-				victims[k-1].Boot()
-				s.awaitReady(s.hosts[:3]...)
-			}
-			require.Contains(t, s.loseHostUnderApplication("mymaster", h), "lost writes: 0")
-		}
-		s.checkThatConnectionsSurvive("mymaster")
-		if !tier.Includes(t, tier.NightlyTier) {
-			return
-		}
-		// After a reload, only TCP can end the connections of the former process.
-		s.hosts[2].Boot()
-		s.awaitReady(s.hosts[:3]...)
-		reloadAndFreeze := func() {
-			s.hosts[3].run("systemctl reload haproxy")
-			s.hosts[0].Freeze()
-		}
-		require.Contains(t, s.runApplication("mymaster", "reloaded", reloadAndFreeze, s.hosts[0].CutPower), "lost writes: 0")
+		require.Contains(t, s.loseHostUnderApplication("mymaster", s.hosts[0]), "lost writes: 0", "the first master's host")
 	})
 	if !tier.Includes(t, tier.NightlyTier) {
 		return
@@ -65,46 +50,102 @@ func TestApplicationSurvivesAnyHost(t *testing.T) {
 	t.Run("cluster", func(t *testing.T) {
 		t.Parallel()
 		s := newSite(t, fixture.Programs)
-		output := s.run(s.commands("Create a cluster")...)
-		s.installHAProxy("shop", printedSteps(output)[:4])
+		require.Contains(t, printedSteps(s.run(s.commands("Create a cluster")...)), "sudo gosentinel install-proxy proxy-shop.conf")
+		s.installProxy("shop")
+		require.Contains(t, s.runApplication("shop", "upgrade", s.hosts[3].upgradeProxies, func() {}), "errors: 0; lost writes: 0")
 		require.Contains(t, s.loseHostUnderApplication("shop", s.hosts[0]), "lost writes:") // it is asynchronous
 	})
 }
 
-// printedSteps returns the indented commands that install HAProxy.
+// Rule: M-67, M-69.
+func TestLocalProxyThroughRoutineChanges(t *testing.T) {
+	tier.Gate(t)
+	t.Parallel()
+	needsRedisPy(t)
+	s := newSite(t, fixture.Programs)
+	s.run(s.commands("Create the group")...)
+	h := s.hosts[3]
+	s.installProxy("mymaster")
+	refused := func(command string) string { return h.script("! " + command + " 2>&1") }
+
+	// A password rotation needs a new file, which keeps the connections. The old file then changes nothing.
+	h.run("cp /var/tmp/proxy-mymaster.conf /var/tmp/old")
+	require.Contains(t, s.run(apply+" --rotate local-proxy"), "sudo gosentinel install-proxy proxy-mymaster.conf")
+	reinstall := func() { s.installProxy("mymaster") }
+	require.Contains(t, s.runApplication("mymaster", "reinstall", reinstall, func() {}), "errors: 0; lost writes: 0")
+	s.run(apply + " --retire local-proxy")
+	h.run("cp /var/tmp/old /var/tmp/proxy-mymaster.conf")
+	require.Regexp(t, "(?s)WRONGPASS.*Nothing was installed", refused("gosentinel install-proxy proxy-mymaster.conf --timeout 2s"))
+	require.Equal(t, read(t, s.bed.Dir+"/mymaster/clients/proxy-mymaster.conf"), h.run("cat /etc/gosentinel/proxy-mymaster.conf"))
+
+	// systemd replaces a proxy that hangs, and clients without a timeout resume.
+	hang := func() { h.run("systemctl kill -s STOP gosentinel-proxy@mymaster") }
+	require.Contains(t, s.runApplication("mymaster", "hang", hang, func() {}), "lost writes: 0")
+
+	// A second group, here on the application's own host, has the same name and thus the same port.
+	s.run("gosentinel init mymaster "+h.IP+" --dir staging", "gosentinel apply staging")
+	h.Write("var/tmp/proxy-mymaster.conf", read(t, s.bed.Dir+"/staging/clients/proxy-mymaster.conf"), 0o600)
+	require.Contains(t, refused("gosentinel install-proxy proxy-mymaster.conf"), "belongs to another group")
+	h.run("mv /var/tmp/proxy-mymaster.conf /var/tmp/proxy-staging.conf")
+	require.Contains(t, refused("gosentinel install-proxy proxy-staging.conf"), "another program listens")
+	// A container reaches its host at such an address.
+	bridge := h.IP + ":28000"
+	h.script("gosentinel install-proxy proxy-staging.conf --timeout 1m --listen " + bridge)
+	h.script("gosentinel install-proxy proxy-staging.conf")
+	h.upgradeProxies()
+	staging := regexp.MustCompile(`@.*`).ReplaceAllString(read(t, s.bed.Dir+"/staging/clients/app-url"), "@"+bridge)
+	require.Equal(t, "0", strings.TrimSpace(s.hosts[0].script("redis-cli --no-auth-warning -u "+staging+" EXISTS greeting")))
+	require.Contains(t, h.script(`redis-cli -u "$(cat app-url)" GET greeting`), "hello")
+}
+
+// printedSteps returns the indented commands for an application host.
 func printedSteps(output string) (steps []string) {
-	for _, match := range regexp.MustCompile(`(?m)^  ((?:sudo|echo) .*)`).FindAllStringSubmatch(output, -1) {
+	for _, match := range regexp.MustCompile(`(?m)^  (sudo .*)`).FindAllStringSubmatch(output, -1) {
 		steps = append(steps, match[1])
 	}
 	return steps
 }
 
-// installHAProxy runs the steps on the fourth host. That has the package's files, but no journald.
-func (s *site) installHAProxy(group string, steps []string) {
+// installProxy follows the guide on the fourth host.
+func (s *site) installProxy(group string) {
 	h := s.hosts[3]
-	for _, name := range []string{"haproxy.cfg", "ca.crt", "local-url"} {
+	for _, name := range []string{"proxy-" + group + ".conf", "app-url"} {
 		h.Write("var/tmp/"+name, read(s.t, s.bed.Dir+"/"+group+"/clients/"+name), 0o600)
 	}
-	unit := read(s.t, "/lib/systemd/system/haproxy.service")
-	h.Write("var/units/haproxy.service", regexp.MustCompile(`BindReadOnlyPaths=.*`).ReplaceAllString(unit, ""), 0o644)
-	require.Equal(s.t, "sudo apt install -y haproxy", steps[0])
-	h.run("mkdir -p /var/lib/haproxy /run/haproxy && systemctl daemon-reload")
-	h.script(strings.ReplaceAll(strings.Join(steps[1:], "\n"), "sudo ", ""))
+	h.script(strings.NewReplacer("sudo ", "", "mymaster", group).Replace(s.commands("Connect an application")[0]))
 	require.Contains(s.t, h.script(s.block("Connect an application", 2)...), "OK")
-	require.NotContains(s.t, h.run("cat /var/log/haproxy.log"), "WARNING")
 }
 
-// checkThatConnectionsSurvive interrupts the application host's own network, and then reloads HAProxy.
-// A closed connection would lose the element of a blocking pop that is in flight.
-func (s *site) checkThatConnectionsSurvive(group string) {
-	h := s.hosts[3]
-	h.Write("var/tmp/outage.nft", "table ip outage {\nchain in { type filter hook input priority 0; iif != lo drop; }\n}\n", 0o600)
-	report := s.runApplication(group, "outage", func() {
-		// The outage is longer than the 1.9 s in which HAProxy gives up a single host.
-		h.run("/usr/sbin/nft -f /var/tmp/outage.nft && sleep 2.5 && /usr/sbin/nft delete table ip outage")
-		h.run("sleep 1 && systemctl reload haproxy") // the old process needs a second in which it could close them
-	}, func() {})
-	require.Contains(s.t, report, "errors: 0; lost writes: 0")
+// upgradeProxies replaces the program and restarts the proxies, as the packages do.
+func (h *host) upgradeProxies() {
+	const pids = "systemctl show --value --property MainPID gosentinel-proxy@*"
+	before := strings.Fields(h.run(pids))
+	require.NotEmpty(h.site.t, before)
+	h.installPackage(h.site.programs.Ours)
+	h.run("gosentinel restart-proxies")
+	after := strings.Fields(h.run(pids))
+	require.Len(h.site.t, after, len(before))
+	for _, pid := range append(before, "0") {
+		require.NotContains(h.site.t, after, pid)
+	}
+}
+
+// checkThatNoSecretBypassesTheProxy tries the application's password, and then all that the proxy has.
+func (s *site) checkThatNoSecretBypassesTheProxy() {
+	require.Equal(s.t, "640 root:gosentinel\n", s.hosts[3].run("stat -c %a\\ %U:%G /etc/gosentinel/proxy-mymaster.conf"))
+	cli := "redis-cli --no-auth-warning --tls --cacert mymaster/clients/ca.crt -h " + s.hosts[0].IP
+	out, _ := s.try(cli + " --user app --pass $(cat mymaster/clients/app.pass) SET bypass 1") // the handshake fails
+	require.Regexp(s.t, "(?i)certificate required|connection reset|broken pipe|closed the connection", out)
+
+	cli += " --cert mymaster/private/local-proxy.crt --key mymaster/private/local-proxy.key --user local-proxy --pass $(cat mymaster/private/local-proxy.pass) "
+	require.Contains(s.t, s.run(cli+"PING"), "PONG")
+	for _, command := range []string{
+		"GET greeting", "SET bypass 1", "CONFIG GET masterauth", "SYNC", "PUBLISH __sentinel__:hello x",
+		"-p 26379 PUBLISH __sentinel__:hello x", "-p 26379 SENTINEL IS-MASTER-DOWN-BY-ADDR " + s.hosts[0].IP + " 6379 9 x", "-p 26379 SENTINEL FAILOVER mymaster",
+	} {
+		out, _ := s.try(cli + command) // the exit status depends on the command
+		require.Contains(s.t, out, "NOPERM", command)
+	}
 }
 
 // loseHostUnderApplication cuts a host's power, and returns the application's report once it has resumed.
@@ -116,7 +157,7 @@ func (s *site) loseHostUnderApplication(group string, victim *host) string {
 func (s *site) runApplication(group, name string, beginFault, completeFault func()) string {
 	clients := s.bed.Dir + "/" + group + "/clients/"
 	application, err := s.bed.Program("application-"+name, slices.Concat(s.hosts[3].Wrapper(),
-		[]string{"env", "SSL_CERT_FILE=" + clients + "ca.crt", debianPython, "-c", read(s.t, "testdata/default_client.py"), read(s.t, clients+"local-url")})...)
+		[]string{debianPython, "-c", read(s.t, "testdata/default_client.py"), read(s.t, clients+"app-url")})...)
 	require.NoError(s.t, err)
 	fixture.Logged(s.t, application, "ready")
 	beginFault()

@@ -139,7 +139,7 @@ func (s *site) create() {
 	s.t.Logf("%d commands; first write after %d ms", len(commands), time.Since(begin).Milliseconds())
 	require.NoError(s.t, s.writer.AwaitFinishedJob(patience))
 	s.awaitReady(s.hosts[:3]...)
-	require.Contains(s.t, s.run(s.commands("Connect without HAProxy")...), "OK")
+	require.Contains(s.t, s.run(s.commands("Connect without a local proxy")...), "OK")
 	fixture.Until(s.t, patience, func() error {
 		_, err := s.try(s.commands("Check the group")...)
 		return err

@@ -83,7 +83,7 @@ func TestConvertAndRemoveAGroup(t *testing.T) {
 		increment(h, 3+k)
 	}
 	require.Contains(t, s.run("redis-cli -h "+master.IP+" GET counter"), "NOAUTH")
-	require.Contains(t, s.run(s.commands("Connect without HAProxy")...), "OK")
+	require.Contains(t, s.run(s.commands("Connect without a local proxy")...), "OK")
 
 	s.run(s.commands("Remove a group")...)
 	require.Empty(t, s.onAll(`find /etc/systemd/system /etc/gosentinel /var/lib/gosentinel /var/lib/gosentinel-server -name "*mymaster*"`))

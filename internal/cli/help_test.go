@@ -15,7 +15,7 @@ import (
 	"gosentinel/internal/proxy/proxyd"
 )
 
-var subcommandNames = strings.Fields("ack apply backup check-config check-write cli completion config copy-binary doctor events explain failover finish-migration forget help history import init journal maintenance master merge-config proxy ready replay restore server status version wait")
+var subcommandNames = strings.Fields("ack apply backup check-config check-write cli completion config copy-binary doctor events explain failover finish-migration forget help history import init install-proxy journal maintenance master merge-config proxy ready replay restart-proxies restore server status version wait")
 
 // runMain runs the whole program in process; args[0] is its name.
 func runMain(args ...string) (status int, stdout, stderr string) {

@@ -15,7 +15,6 @@ import time
 
 import redis
 
-# Connections that are opened in a row reach each of the three hosts.
 COPIES = 3
 # More successes than replies that can have been in flight at the fault.
 RESUMED = 20
@@ -92,9 +91,4 @@ for kind in kinds:
     print(f"{kind} {max(b - a for t in times for a, b in zip(t, t[1:])):.2f} s;", end=" ")
 print(f"errors: {sum(c.errors for c in clients)};", end=" ")
 checker = redis.from_url(sys.argv[1])
-try:
-    checker.ping()
-except redis.ConnectionError:
-    # A reloaded HAProxy tries a lost host again, and closes the pending connections when it gives that up.
-    checker.ping()
 print("lost writes:", sum(len(set(c.acknowledged) - checker.smembers(c.key)) for c in clients if c.acknowledged))

@@ -25,7 +25,7 @@ var reads = strings.Split("auth,hello,hello AUTH,hello SETNAME,ping,info,role,su
 // writesOfUsers are the commands with which each restricted user may write.
 var writesOfUsers = map[string][]string{
 	"viewer": nil, "client": nil,
-	"proxy":  {"sentinel|lease"},
+	"proxy": {"sentinel|lease"}, "local-proxy": {"sentinel|lease"},
 	"server": {"sentinel|failover", "sentinel|register"},
 	"peer": {"publish", "sentinel|ack", "sentinel|forget", "sentinel|is-master-down-by-addr", "sentinel|lease",
 		"sentinel|maintenance", "sentinel|sync"},

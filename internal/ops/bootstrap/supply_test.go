@@ -24,7 +24,7 @@ var suppliedFiles = []string{"manifest.json", "sentinel.conf", "server.conf", "s
 func withoutSupplied(tree map[string]string) map[string]string {
 	tree = maps.Clone(tree)
 	maps.DeleteFunc(tree, func(name, _ string) bool {
-		return path.Dir(name) != "." && (slices.Contains(suppliedFiles, path.Base(name)) || path.Base(name) == "tls.crt")
+		return name == recordFile || path.Dir(name) != "." && (slices.Contains(suppliedFiles, path.Base(name)) || path.Base(name) == "tls.crt")
 	})
 	return tree
 }
@@ -36,9 +36,13 @@ func upgradedTree(t *testing.T, fixture string) map[string]string {
 }
 
 // meaning returns a file's directives, without the password hashes and the order of lines and permissions.
+// It also omits tcp-keepalive, which only edition 8 has, for its HAProxy.
 func meaning(text string) (lines []string) {
 	for _, line := range hostplan.Directives([]byte(text)) {
 		words := strings.Fields(line)
+		if words[0] == "tcp-keepalive" {
+			continue
+		}
 		if words[0] == "user" {
 			words = slices.DeleteFunc(words, func(word string) bool { return word[0] == '#' })
 			slices.Sort(words[2:])
@@ -90,7 +94,7 @@ func TestEveryChangeOfATemplateReachesEarlierEditions(t *testing.T) {
 }
 
 // paste makes the edits that the changelog of 0.8.0 asked for.
-func paste(t *testing.T, root string, withKeepalive bool) {
+func paste(t *testing.T, root string) {
 	for _, edit := range [][3]string{{"server.conf", "exporter", "+cluster|info"}, {"sentinel.conf", "viewer", "+sentinel|slaves"}} {
 		text := readTree(t, root)[edit[0]]
 		if !strings.Contains(text, edit[2]) {
@@ -98,7 +102,7 @@ func paste(t *testing.T, root string, withKeepalive bool) {
 		}
 		require.NoError(t, os.WriteFile(filepath.Join(root, edit[0]), []byte(text), 0o600))
 	}
-	if withKeepalive && !strings.Contains(readTree(t, root)["server.conf"], "tcp-keepalive") {
+	if !strings.Contains(readTree(t, root)["server.conf"], "tcp-keepalive") {
 		appendLine(t, root, "server.conf", "tcp-keepalive 9")
 	}
 }
@@ -111,7 +115,7 @@ func TestDirectoriesOfReleasesGetTheDefaults(t *testing.T) {
 	for _, fixture := range fixtures {
 		root := copyGroup(t, filepath.Join(fixture, "../.."))
 		requireFreshDefaults(t, root, fixture)
-		paste(t, root, true)
+		paste(t, root)
 		requireFreshDefaults(t, root, fixture)
 	}
 }
@@ -147,19 +151,18 @@ func TestReleaseChangesAndChoices(t *testing.T) {
 	installed, err := ReadFiles(os.DirFS(fixture), "b.test")
 	require.NoError(t, err)
 	appendLine(t, root, "server.conf", "maxmemory 1gb\ninclude /etc/gosentinel/main/local*.conf")
-	appendLine(t, root, "192.0.2.1/local.conf", "TCP-Keepalive 60")
+	appendLine(t, root, "192.0.2.1/local.conf", "USER local-proxy off")
 	d := derive(t, root)
 	pending, _ := d.ReleaseChanges(map[string]hostplan.Files{"b.test": installed})
-	require.Subset(t, pending, []string{"server.conf: add tcp-keepalive 9", "sentinel.conf: grant +sentinel|slaves to user viewer"})
+	require.Subset(t, pending, []string{"server.conf: grant +cluster|info to user exporter", "sentinel.conf: grant +sentinel|slaves to user viewer"})
 	require.NotContains(t, strings.Join(pending, "\n"), "maxmemory")
-	require.NotContains(t, string(d.Files["192.0.2.1"]["server.conf"]), "tcp-keepalive")
+	require.NotContains(t, string(d.Files["192.0.2.1"]["server.conf"]), "user local-proxy")
+	require.Contains(t, string(d.Files["b.test"]["server.conf"]), "user local-proxy")
 	require.Equal(t, readTree(t, root)["server.conf"], string(d.source("b.test").Files["server.conf"]), "init --from recovers the operator's file")
 	d.Close()
 
-	root = copyGroup(t, fixture)
-	paste(t, root, false)
-	derive(t, root).Close()
-	require.NotContains(t, readTree(t, root)["b.test/server.conf"], "tcp-keepalive")
+	require.Contains(t, upgradedTree(t, "../../../testdata/releases/50f8d707/group")["b.test/server.conf"], "\ntcp-keepalive 9\n")
+	require.NotContains(t, readTree(t, create(t, testGroup))["b.test/server.conf"], "tcp-keepalive")
 
 	for _, name := range suppliedFiles[1:] {
 		require.Contains(t, readTree(t, create(t, testGroup))[name], "\n"+defaults.Stamp()+"\n")

@@ -41,7 +41,7 @@ func Install(ctx context.Context, path string, o Options) (listen []string, err 
 	if err != nil {
 		return nil, err
 	}
-	isRunning := u.isRunning(ctx)
+	isRunning := isActive(ctx, u.service())
 	for _, address := range next.Listen {
 		isOwn := isRunning && (installedErr != nil || slices.Contains(installed.Listen, address))
 		if !isOwn && accepts(address) {

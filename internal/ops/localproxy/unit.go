@@ -48,8 +48,8 @@ func run(ctx context.Context, argv ...string) (string, error) {
 	return string(out), nil
 }
 
-func (u unit) isRunning(ctx context.Context) bool {
-	_, err := run(ctx, "systemctl", "is-active", "--quiet", u.service())
+func isActive(ctx context.Context, service string) bool {
+	_, err := run(ctx, "systemctl", "is-active", "--quiet", service)
 	return err == nil
 }
 
@@ -89,13 +89,24 @@ func (u unit) hotRestart(ctx context.Context, f file) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, restartTimeout)
 	defer cancel()
-	temporary := "gosentinel-proxy-restart-" + string(u)
-	_, err = run(ctx, "systemd-run", "--quiet", "--wait", "--collect", "--unit", temporary, "--uid", account, "--property", openFiles, "--property", "UMask=0077",
+	before, temporary := u.mainPID(ctx), "gosentinel-proxy-restart-"+string(u)+".service"
+	// The option --wait would need a D-Bus daemon.
+	_, err = run(ctx, "systemd-run", "--quiet", "--collect", "--unit", temporary, "--uid", account, "--property", openFiles, "--property", "UMask=0077",
 		"--setenv", proxyd.ControlEnv+"="+u.control(f), program, "proxy", u.path())
 	if err != nil {
-		return fmt.Errorf("the hot restart of %s did not finish; journalctl -u %[1]s -u %s shows why: %w", u.service(), temporary, err)
+		return err
+	}
+	hasEnded := poll(ctx, func() bool { return !isActive(ctx, temporary) })
+	if after := u.mainPID(ctx); !hasEnded || after == before || after == "" {
+		return fmt.Errorf("the hot restart of %s did not finish; journalctl -u %[1]s -u %s shows why", u.service(), temporary)
 	}
 	return nil
+}
+
+// mainPID returns "" if the unit has no process.
+func (u unit) mainPID(ctx context.Context) string {
+	out, _ := run(ctx, "systemctl", "show", "--value", "--property", "MainPID", u.service()) // out is "" after an error
+	return strings.TrimPrefix(strings.TrimSpace(out), "0")
 }
 
 // Running returns the names of the units that are running.

@@ -10,9 +10,9 @@ import (
 // Rule: M-51, M-68.
 func TestPlanShowsTheReleaseApartFromEdits(t *testing.T) {
 	s := newSite(t)
-	s.sh("sed -i '/^tcp-keepalive/d' own/server.conf", "sed -i 's/ +sentinel|slaves//' own/sentinel.conf")
+	s.sh("sed -i '/^user local-proxy/d' own/server.conf", "sed -i 's/ +sentinel|slaves//' own/sentinel.conf")
 	s.applies("own")
-	require.NotContains(t, s.file("a", "server.conf"), "tcp-keepalive")
+	require.NotContains(t, s.file("a", "server.conf"), "local-proxy")
 
 	// With an earlier edition, the missing line is one that the directory has never had.
 	s.sh(`sed -i -E 's/edition [0-9]+/edition 7/; s/ \+cluster\|info$/ -ping/' own/server.conf`, "echo 'hz 20' >>own/server.conf")
@@ -21,9 +21,9 @@ func TestPlanShowsTheReleaseApartFromEdits(t *testing.T) {
 		shown = strings.Join(s.output, "\n")
 		return nil
 	}}))
-	require.Regexp(t, `This release brings .*:\n  server.conf: add tcp-keepalive 9\na:\n`, shown)
+	require.Regexp(t, `This release brings .*:\n  server.conf: add user local-proxy .*\na:\n`, shown)
 	require.Regexp(t, `Warning: server.conf:\d+: user exporter lacks \+cluster\|info`, shown)
-	require.Contains(t, s.file("a", "server.conf"), "\ntcp-keepalive 9\n")
+	require.Contains(t, s.file("a", "server.conf"), "\nuser local-proxy on ")
 
 	s.applies("own")
 	require.NotContains(t, strings.Join(s.output, "\n"), "This release brings")

@@ -151,7 +151,7 @@ func TestRotateAndRetireAClientPassword(t *testing.T) {
 	added := s.sh("cat own/clients/app.pass")
 	require.NoError(t, s.apply("own", rotate))
 	s.did("")
-	require.Contains(t, fmt.Sprint(s.output), "local-url")
+	require.Contains(t, fmt.Sprint(s.output), "app-url")
 	s.applies("own")
 	require.Contains(t, fmt.Sprint(s.output), "--retire app")
 	require.Equal(t, added+"\n"+old+"\n", s.file("c", "app.pass"))

@@ -158,7 +158,7 @@ func TestRebuildAndReplaceTheCA(t *testing.T) {
 	s.hosts["b"].isDown = false
 	s.applies("new")
 	s.did("")
-	require.Equal(t, "Only in own/private: ca.key\n", s.sh("! diff -r -x .applied own new"))
+	require.Equal(t, "Only in own/private: ca.key\n", s.sh("! diff -r -x .applied -x local-proxy.crt -x local-proxy.key -x proxy-m.conf own new"))
 
 	s.must(bootstrap.NewCA(s.path("new"), "m", time.Now()))
 	s.sh("cp -a new shortcut")

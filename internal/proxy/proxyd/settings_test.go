@@ -36,7 +36,8 @@ hold 100
 	require.Equal(t, map[string]string{"sentinel-pass": "s3cret"}, s.WatchPasswordFiles().Passwords())
 	s.passwordFiles = nil
 	require.Equal(t, Settings{
-		Listen: []string{"127.0.0.1:6379", "unix:/run/redis.sock"}, Master: "mymaster",
+		NodeTimeout: defaultNode,
+		Listen:      []string{"127.0.0.1:6379", "unix:/run/redis.sock"}, Master: "mymaster",
 		Sentinels: []string{"s1:26379", "s2:26379", "s3:26379", "s4:26379"}, User: "proxy", Password: "s3cret",
 		Map: map[string]string{"172.17.0.2:6379": "127.0.0.1:7001"}, Lease: 500 * time.Millisecond, Drain: time.Millisecond, Clients: 7, Threads: 2, TLS: TLS{Clients: "yes"},
 		ManagedBy: "no", ClientBuffer: 256 << 20,
