@@ -60,6 +60,9 @@ func (c *Catalog) Merge(commandReply resp.Value) (*Catalog, error) {
 	}
 	all := maps.Clone(c.descriptions)
 	for _, d := range reported {
+		// Redis 6.2 does not flag modules' commands, and has none of its own that is newer than the table.
+		_, isBuiltin := builtin.descriptions[d.name]
+		d.newer = !isBuiltin && !d.legacy && !d.has("module")
 		if old, known := all[d.name]; known {
 			d = old.updatedBy(d)
 		}

@@ -84,6 +84,7 @@ func TestFlags(t *testing.T) {
 		require.NotZero(t, c.Find(split("get")).Flags&Fast)
 		require.Zero(t, c.Find(split("sunion")).Flags&Fast)
 		for name, d := range c.descriptions {
+			require.False(t, d.newer, name)
 			if d.has("@connection") {
 				require.Zero(t, d.command().Flags&ConnectionState, "add %s to harmless or tracked", name)
 			}
@@ -133,7 +134,7 @@ func TestMergeLearnsNewCommands(t *testing.T) {
 		require.Equal(t, want, c.Find(split(text)).Slot(split(text)), text)
 	}
 	require.Equal(t, ReadOnly|Module, c.Find(split("json.get")).Flags)
-	require.Equal(t, Keyless|ConnectionState, c.Find(split("mode")).Flags)
+	require.Equal(t, Keyless|ConnectionState|Newer, c.Find(split("mode")).Flags)
 	require.Nil(t, Builtin().Find(split("json.get")), "Merge must not change its receiver")
 }
 
@@ -199,5 +200,21 @@ func BenchmarkFindAndSlot(b *testing.B) {
 	args := split("SET key:000001 value")
 	for b.Loop() {
 		Builtin().Find(args).Slot(args)
+	}
+}
+
+// Rule: P-47.
+func TestOnlyAServersOwnUnlistedCommandsAreNewer(t *testing.T) {
+	none := array()
+	reply := []any{
+		commandEntry("fresh", -2, none, none), commandEntry("fresh|set", -2, none, none), commandEntry("fresh|help", 2, none, none),
+		commandEntry("object|fresh", 3, none, none), commandEntry("get", 2, none, none), commandEntry("ofmodule", 2, array("module"), none),
+		array("legacy", 2, none, 1, 1, 1, none),
+	}
+	c := merged(t, merged(t, Builtin(), reply...), reply...)
+	for text, want := range map[string]bool{
+		"fresh set": true, "object fresh": true, "fresh help": false, "object freq": false, "get": false, "ofmodule": false, "legacy": false,
+	} {
+		require.Equal(t, want, c.Find(split(text)).Flags&Newer != 0, text)
 	}
 }

@@ -19,6 +19,7 @@ type description struct {
 	keys     []keySpec
 	legacy   bool // from a server without key specifications and subcommands
 	reported bool // from a running server, not only from the built-in table
+	newer    bool // see Newer
 }
 
 var relevantFlags = strings.Fields("write readonly fast may_replicate blocking admin no_multi module movablekeys @connection")

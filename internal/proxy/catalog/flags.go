@@ -38,6 +38,9 @@ const (
 	NoData
 	// Fast marks a command that takes constant or logarithmic time for each argument.
 	Fast
+	// Newer marks a server's own command that the built-in table lacks. COMMAND does not show whether
+	// it keeps state on its connection.
+	Newer
 )
 
 var (
@@ -108,6 +111,9 @@ func (d description) command() *Command {
 	}
 	if d.has("@connection") && !safe && !slices.Contains(tracked, d.name) {
 		c.Flags |= ConnectionState
+	}
+	if d.newer && !safe {
+		c.Flags |= Newer
 	}
 	switch special := specialKeys[d.name]; {
 	case special != nil:

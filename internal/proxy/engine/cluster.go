@@ -153,6 +153,7 @@ func (s *session) discoverKeys(c *command) {
 		next := s.ask(original, nil)
 		next.slot, next.blocks, next.prefix, next.dedicated = slot, blocks, prefix, true
 		next.writes, next.replicates, next.opaque, next.taints = properties.writes, true, true, properties.taints
+		next.binds = properties.binds
 	}).shared = true
 }
 

@@ -158,10 +158,16 @@ func (c *command) classify(r *request) {
 	r.costly = r.costly || c.Flags&(catalog.Fast|catalog.NoData) == 0
 	r.pubsub = r.pubsub || c.Name == "publish" || c.Name == "spublish" || strings.HasPrefix(c.Name, "pubsub|")
 	r.opaque = r.opaque || unknown || c.Flags&(catalog.Script|catalog.Module) != 0
-	r.taints = r.taints || unknown || c.Flags&catalog.ConnectionState != 0
+	r.binds = r.binds || c.Flags&catalog.Newer != 0 || unknown && !c.belongsToModule()
+	r.taints = r.taints || r.binds || unknown || c.Flags&catalog.ConnectionState != 0
 	r.duringBusy = c.Name == "script|kill" || c.Name == "function|kill" || c.Name == "function|stats" || c.Name == "shutdown"
 	// These may take long, or have to get past a connection that is paused or running a script.
 	r.dedicated = r.dedicated || r.taints || r.duringBusy || c.Flags&(catalog.Admin|catalog.Module|catalog.Blocking) != 0 && c.Name != "xread" && c.Name != "xreadgroup"
+}
+
+// belongsToModule also works without the reply to COMMAND, because only modules use names such as JSON.GET.
+func (c *command) belongsToModule() bool {
+	return c.Flags&catalog.Module != 0 || slices.Contains(c.args[0], '.')
 }
 
 // requestsKeyCounts reports whether c is INFO keyspace. Other forms of INFO are diagnostics, which

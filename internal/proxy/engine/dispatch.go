@@ -53,6 +53,9 @@ func (s *session) send(r *request) bool {
 	case u == nil || r.writes && !u.writable() || r.showsData && !u.readable():
 		w.outdated = true
 		return s.wait(r, u)
+	case s.boundElsewhere(u):
+		s.abort()
+		return false
 	case r.writes && w.finishing:
 		return s.wait(r, u)
 	case r.exposesData(u) && !s.admitSync(r, u):
@@ -162,7 +165,7 @@ func (s *session) choose(u *upstream, r *request) *conn {
 
 // private reports whether all of the session's requests use its own connections.
 func (s *session) private() bool {
-	return s.usesWait || s.worker.now < s.isolatedUntil || s.state != nil && (len(s.state.modes) > 0 || s.state.bound != nil)
+	return s.usesWait || s.worker.now < s.isolatedUntil || s.state != nil && len(s.state.modes) > 0 || s.boundConn() != nil
 }
 
 func (s *session) transmit(c *conn, r *request) {

@@ -53,3 +53,8 @@ func (e *Engine) Spins() bool {
 		return w.maxSleep() == 0 || len(w.inbox) > 0 || len(w.loop.Wait(time.Time{})) > 0
 	})
 }
+
+// Knows reports whether the catalogue has a command.
+func (e *Engine) Knows(name string) bool {
+	return e.commands.current.Load().Find([][]byte{[]byte(name)}) != nil
+}

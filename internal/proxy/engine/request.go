@@ -35,6 +35,7 @@ type request struct {
 	dedicated  bool // it needs a connection of its own
 	shared     bool // it must not use the session's own connection
 	taints     bool // it may leave unknown state on its connection
+	binds      bool // if it succeeds, its client cannot outlive that connection
 	duringBusy bool // it must reach a server that is running a script
 	ordered    bool // it must not overtake the session's requests to other nodes
 	silent     bool // the client does not get the reply

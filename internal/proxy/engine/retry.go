@@ -118,7 +118,12 @@ func (s *session) replied(r *request) {
 	}
 	if r.taints && !hasPrefix(r.reply, "-ERR unknown ") {
 		c.tainted, c.unknownState = true, true
-		c.upstream.catalogued = false // a module may have been loaded
+		if r.opaque {
+			c.upstream.catalogued = false // a module may have been loaded
+		}
+	}
+	if r.binds && (r.streamed || !r.failed()) {
+		c.bound = true
 	}
 	if r.upload && s.upload != nil {
 		defer c.lose() // the server has replied early, and will not get the rest

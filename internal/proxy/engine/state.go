@@ -25,8 +25,6 @@ type serverState struct {
 	caching  string // the argument that CLIENT CACHING accepts: "yes", "no" or ""
 	subs     map[subscription]struct{}
 	counts   [subscriptionKinds]int
-	// bound has state that a previous process could not describe. The client cannot outlive it.
-	bound *conn
 
 	stale       bool           // the nodes may not match this state
 	dirty       []subscription // that may have to be added to or removed from nodes
@@ -92,6 +90,10 @@ func (s *session) layoutChanged() {
 		if st := s.state; c.upstream.Standby && len(c.subs) > 0 && (c.upstream == st.home || c == st.formerHome) {
 			st.formerHome, st.notBefore = c, s.worker.now+busDelay
 		} else if c.upstream.Standby && c.idle() && (s.watch == nil || s.watch.conn != c) {
+			if c.bound {
+				s.abort()
+				return
+			}
 			s.disown(c)
 			c.close()
 		}
@@ -111,7 +113,7 @@ func (s *session) stateLost(c *conn, planned bool) {
 	case c.rejection != nil && st.change != nil && (st.change.changed != nil || len(st.subs)+len(st.modes) == 0):
 		// If the server also rejects the state that remains, the next case ends the attempts.
 		st.change.fail(s, c.rejection.reply)
-	case c.rejection != nil && st.stale, st.bound == c, len(c.subs) > 0 && !planned:
+	case c.rejection != nil && st.stale, len(c.subs) > 0 && !planned:
 		s.abort() // a subscriber must know that it may have missed messages
 		return
 	case len(c.subs) > 0:
@@ -163,7 +165,7 @@ func (s *session) restore() {
 		st.invalidate = false
 		s.pushInvalidateAll()
 	}
-	if len(st.modes) == 0 && len(st.subs) == 0 && st.bound == nil && s.sock.Open() {
+	if len(st.modes) == 0 && len(st.subs) == 0 && s.sock.Open() {
 		s.state = nil
 	}
 }

@@ -324,6 +324,7 @@ func (s *session) sendTransaction(t *transaction, answered bool) {
 	r.slot, r.scripts, r.ordered = t.exec.slot, t.exec.scripts, t.exec.slot < 0
 	r.writes, r.showsData, r.replicates, r.opaque = t.exec.writes, true, t.exec.replicates, t.exec.opaque
 	r.dedicated, r.taints, r.pubsub, r.costly = t.exec.dedicated, t.exec.taints, t.exec.pubsub, t.exec.costly
+	r.binds = t.exec.binds
 	if t.conn != nil {
 		r.raw, r.via = append(r.raw, execCommand...), t.conn
 		s.preloadScripts(t.conn.upstream, r.scripts)
