@@ -17,7 +17,7 @@ const (
 	blocksWithTimeout
 	// blocksForNewEntries is XREAD with "$". Sent again, it would skip the entries added in between.
 	blocksForNewEntries
-	// blocksOpaquely is a module's command, whose reply to a timeout the proxy does not know.
+	// blocksOpaquely is a module's or a newer command. The proxy knows neither its timeout nor its reply to one.
 	blocksOpaquely
 )
 

@@ -39,6 +39,13 @@ func (r *request) timedOut(now time.Duration) bool {
 	return r.blocks == blocksWithTimeout && timeoutMillis(resp.FirstWords(r.raw, len(r.raw)))-r.waitedMillis(now) <= minTimeoutMillis
 }
 
+// wouldRestartTimeout reports whether r has used a part of a timeout that the proxy cannot shorten.
+//
+// Rule: P-44.
+func (r *request) wouldRestartTimeout(now time.Duration) bool {
+	return r.blocks == blocksOpaquely && r.wait == nil && now >= r.sentAt+stallTime
+}
+
 // remaining returns the bytes with which r is sent now. A blocking command that has been sent before
 // gets what is left of its timeout, because clients set their read timeout just above the whole.
 //

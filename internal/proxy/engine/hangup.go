@@ -46,6 +46,28 @@ func (s *session) forwardHangUp() {
 	}
 }
 
+// forwardEndOfInput is forwardHangUp for a module's or an unknown command, which can block although the
+// catalogue does not say so. It may also be merely slow, so the server must have all of the client's
+// commands first, and gets no deadline.
+//
+// Rule: P-45.
+func (s *session) forwardEndOfInput() {
+	if s.retrying || s.next < len(s.queue) || len(s.sock.Unused()) > 0 || s.sock.More || s.upload != nil {
+		return
+	}
+	for _, c := range s.own {
+		if c.idle() || c.hungUp || !c.pending[c.head].opaque || c.stream.Within() {
+			continue
+		}
+		if s.worker.now < c.progressAt+readAheadDelay || c.sock.Unsent() > 0 {
+			s.park()
+			continue
+		}
+		c.hungUp, c.tainted = true, true
+		c.worker.loop.CloseWrite(&c.sock)
+	}
+}
+
 // endBlocked ends the session of a client that has hung up, at a command that has no result yet.
 // The commands behind it are not executed.
 func (s *session) endBlocked(r *request) {

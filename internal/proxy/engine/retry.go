@@ -177,6 +177,9 @@ func (s *session) refuse(r *request, line []byte) {
 		defer c.lose()
 		r.detach(r)
 		return
+	case r.wouldRestartTimeout(s.worker.now):
+		s.abort()
+		return
 	case r.blocks == blocksForNewEntries && s.worker.now > r.sentAt+firstPause:
 		s.interrupted(r)
 		return
@@ -241,7 +244,7 @@ func (s *session) lost(r *request, planned bool) {
 func (s *session) resend(r *request, planned bool) {
 	r.losses++
 	keepsFailing := r.losses > maxLosses && !planned
-	if r.streamed || r.upload || keepsFailing {
+	if r.streamed || r.upload || keepsFailing || r.wouldRestartTimeout(s.worker.now) {
 		s.abort()
 		return
 	}

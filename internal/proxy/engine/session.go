@@ -166,6 +166,7 @@ func (s *session) rest(starved bool) {
 	}
 	if s.sock.HungUp() {
 		s.forwardHangUp()
+		s.forwardEndOfInput()
 	}
 	s.prepareInput(starved)
 	s.checkMemory()
