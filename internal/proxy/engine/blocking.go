@@ -99,15 +99,16 @@ func (c *conn) forgetUnblock() {
 	}
 }
 
-// unblock ends a blocking pop at shutdown, and while writes are held so that the lease can be returned early. If
+// unblock ends a blocking command for a hot restart, and a blocking pop at shutdown and while writes are held so that the lease can be returned early. If
 // the user may not send CLIENT UNBLOCK, the switchover waits until the lease expires. Closing the
 // connection instead could lose an element that is pushed at the same moment.
 func (c *conn) unblock() {
 	r := c.blocked()
-	if r == nil || !r.writes || r.blocks == blocksOpaquely || len(r.raw) > maxSharedRequest || c.serverID == "" || c.hungUp {
+	if r == nil || r.blocks == blocksOpaquely || len(r.raw) > maxSharedRequest || c.serverID == "" || c.hungUp {
 		return
 	}
-	if c.upstream.Writes != WritesHeld && !c.worker.finishing {
+	holdsLease := r.writes && (c.upstream.Writes == WritesHeld || c.worker.finishing)
+	if !holdsLease && !c.preventsTransfer() {
 		return
 	}
 	if c.unblockVia != nil && c.unblockVia.sock.Open() {
@@ -118,13 +119,19 @@ func (c *conn) unblock() {
 		return
 	}
 	if !through.ready() {
-		through.ask(resp.AppendCommand(nil, "PING"), func([]byte) { c.unblock() })
+		c.unblockAwaitsLogin = true
+		through.ask(resp.AppendCommand(nil, "PING"), func([]byte) {
+			c.unblockAwaitsLogin = false
+			c.unblock()
+		})
 		return
 	}
 	c.unblockSent, c.unblockVia = true, through
 	// CLIENT UNBLOCK crashes Redis 6.2 and 7.0 if a write pause has postponed the pop. The pause
 	// postpones this harmless copy too, and with it the CLIENT UNBLOCK behind it.
-	through.ask(withNegativeTimeout(r.raw), nil)
+	if r.writes {
+		through.ask(withNegativeTimeout(r.raw), nil)
+	}
 	through.ask(resp.AppendCommand(nil, "CLIENT", "UNBLOCK", c.serverID), func(reply []byte) {
 		if isError(reply) {
 			c.unblockSent, c.serverID = false, ""

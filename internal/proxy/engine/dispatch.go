@@ -10,6 +10,9 @@ import (
 
 // dispatch sends queued requests in order, until one has to wait.
 func (s *session) dispatch() {
+	if s.retrying && s.leaving() && s.quiet() {
+		return // the other process repeats the requests
+	}
 	if s.retrying && !s.retry() {
 		return
 	}
