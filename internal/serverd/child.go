@@ -31,18 +31,18 @@ const outputGrace = time.Second
 //
 // Rule: M-10.
 func startChild(program string, args []string, config string, log io.Writer) (*child, error) {
-	output, stdout, err := os.Pipe()
+	stdout, outputCopied, err := forwardOutput(log, os.Stdout)
 	if err != nil {
 		return nil, fmt.Errorf("cannot start the server: %w", err)
 	}
 	defer stdout.Close()
-	copied, endCopy := context.WithCancel(context.Background())
-	go func() {
-		defer endCopy()
-		forwardOutput(output, log)
-	}()
+	stderr, errorsCopied, err := forwardOutput(log, os.Stderr)
+	if err != nil {
+		return nil, fmt.Errorf("cannot start the server: %w", err)
+	}
+	defer stderr.Close()
 	cmd := exec.Command(program, args...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(config), stdout, os.Stderr
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(config), stdout, stderr
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "NOTIFY_SOCKET=") })
 	// In its own process group, the server does not get a terminal's Ctrl-C before the master has moved.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
@@ -57,7 +57,9 @@ func startChild(program string, args []string, config string, log io.Writer) (*c
 		started <- err
 		if err == nil {
 			status := awaitExit(cmd)
-			pause(copied, outputGrace)
+			deadline := time.Now().Add(outputGrace)
+			pause(outputCopied, outputGrace)
+			pause(errorsCopied, time.Until(deadline))
 			exited <- status
 		}
 	}()
@@ -68,15 +70,25 @@ func startChild(program string, args []string, config string, log io.Writer) (*c
 	return &child{cmd.Process, exited}, nil
 }
 
-// forwardOutput keeps reading after a failed write, as on a full disk, because the server would otherwise block.
-func forwardOutput(output *os.File, log io.Writer) {
-	defer output.Close()
-	for {
-		_, err := io.Copy(io.MultiWriter(log, os.Stdout), output)
-		if err == nil {
-			return
-		}
+// forwardOutput returns a pipe to both writers. copied ends with its last writer. The copy continues after
+// a failed write, as on a full disk, because the server would otherwise block.
+func forwardOutput(log, own io.Writer) (pipe *os.File, copied context.Context, err error) {
+	output, pipe, err := os.Pipe()
+	if err != nil {
+		return nil, nil, err
 	}
+	copied, endCopy := context.WithCancel(context.Background())
+	go func() {
+		defer endCopy()
+		defer output.Close()
+		for {
+			_, err := io.Copy(io.MultiWriter(log, own), output)
+			if err == nil {
+				return
+			}
+		}
+	}()
+	return pipe, copied, nil
 }
 
 // awaitExit returns the server's exit status.

@@ -1,9 +1,13 @@
 package serverd
 
 import (
+	"errors"
+	"fmt"
 	"io"
 	"os"
 	"regexp"
+	"slices"
+	"strings"
 
 	"gosentinel/internal/data/trial"
 )
@@ -13,7 +17,7 @@ var crashLine = regexp.MustCompile(`(?m) # (?:==> )?(\S+:\d+ '.*' is not true|Gu
 
 // serverLog finds what one server process has logged.
 type serverLog struct {
-	output trial.Log // its standard output
+	output trial.Log // its standard output and standard error
 	path   string    // its logfile, or ""
 	start  int64     // the size of that file before the process
 }
@@ -44,4 +48,20 @@ func (l *serverLog) crashCause() string {
 		return ""
 	}
 	return match[1]
+}
+
+// logRefusal repeats the server's own reason for not starting in one line, which apply shows. A temporary
+// server cannot reproduce every refusal, because it is no cluster node and has no port.
+// It follows crashCause, which reads the logfile.
+//
+// Rule: M-19.
+func (s *supervisor) logRefusal(l *serverLog, status int) {
+	const lastLines = 3
+	var end trial.Log
+	lines := slices.DeleteFunc(slices.Collect(strings.Lines(l.output.String())), func(line string) bool {
+		return strings.TrimSpace(line) == "" || strings.HasSuffix(line, " Reading config from stdin\n") // a warning in Redis 7.0
+	})
+	fmt.Fprint(&end, strings.Join(lines[max(0, len(lines)-lastLines):], ""))
+	cause := errors.New(": " + end.Cause(fmt.Errorf("exit status %d", status)))
+	s.Log.Error("the server failed to start" + s.withoutPasswords(cause))
 }

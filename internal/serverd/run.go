@@ -169,7 +169,11 @@ func (s *supervisor) runServer(signals <-chan os.Signal) (status int, err error)
 	status = s.supervise(running, server, signals)
 	if status != 0 && !s.data.loaded && !s.stopping {
 		listened := modifiedAt(s.control.socket).After(staleSocket)
-		s.handleFailedStart(running, status, listened, log.crashCause())
+		crash := log.crashCause()
+		if crash == "" {
+			s.logRefusal(log, status)
+		}
+		s.handleFailedStart(running, status, listened, crash)
 		return status, nil
 	}
 	// A replica exits when it cannot write its append-only file. The Sentinels see only a refused connection.

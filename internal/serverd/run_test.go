@@ -151,3 +151,27 @@ func TestCrashIsReportedWithItsLogLine(t *testing.T) {
 		require.Contains(t, h.sentinels[0].condition(membership.StartFailed), tc.finding)
 	}
 }
+
+// Rule: M-19.
+func TestRefusalToStartIsLogged(t *testing.T) {
+	needServer(t)
+	const refusal = "set cluster-bus-port-protected-mode no"
+	for name, tc := range map[string]struct{ script, config, want string }{
+		"standard output": {`echo "1:M 01 Jan 2027 00:00:00.000 # ` + refusal + `"; exit 1`, "", refusal},
+		"standard error":  {`printf '\n*** FATAL CONFIG FILE ERROR ***\n` + refusal + `\n' >&2; exit 1`, "", refusal},
+		"logfile":         {`exec redis-server "$@" --unixsocket missing/socket`, "logfile server.log\n", "socket"},
+		"password":        {`exec redis-server "$@"`, "requirepass hunter2\nmaxmemory hunter2\n", "memory value"},
+	} {
+		h := newHost(t)
+		h.useScript(`echo "1:C 01 Jan 2027 00:00:00.000 # Reading config from stdin"; ` + tc.script)
+		h.socket += ".real"
+		h.configure(tc.config)
+		status, err := Run(h.options)
+		require.NoError(t, err, name)
+		require.Equal(t, 1, status, name)
+		_, line, _ := strings.Cut(h.log.String(), "the server failed to start: ")
+		line, _, _ = strings.Cut(line, "\n")
+		require.Contains(t, line, tc.want, name)
+		require.NotContains(t, line, "hunter2", name)
+	}
+}
