@@ -2,7 +2,6 @@ package localproxy
 
 import (
 	"errors"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -43,19 +42,19 @@ func parseFile(path, text string) (file, error) {
 
 // listeningOn returns the text with other addresses in place of its listen lines.
 func (f file) listeningOn(addresses []string) string {
-	var text strings.Builder
+	var lines []string
 	for _, line := range syntax.Lines(f.text) {
 		words, _ := syntax.Words(line) // parseFile has checked the quotes
 		if len(words) == 0 || !strings.EqualFold(words[0], "listen") {
-			fmt.Fprintln(&text, line)
+			lines = append(lines, line)
 			continue
 		}
 		for _, address := range addresses {
-			fmt.Fprintln(&text, "listen", syntax.RedisWord(address))
+			lines = append(lines, "listen "+syntax.RedisWord(address))
 		}
 		addresses = nil
 	}
-	return text.String()
+	return strings.Join(lines, "\n")
 }
 
 // servesGroupOf reports whether two files share an address, a CA or a password. No single change of a group replaces

@@ -26,6 +26,8 @@ func TestPrepareKeepsTheAddressesAndTheGroup(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []string{"127.0.0.1:28002", "unix:/run/a b"}, installed.Listen)
 
+	require.Equal(t, example, file{text: example}.listeningOn([]string{"127.0.0.1:28001"}), "nothing else changes")
+
 	moved, rotated := strings.Replace(example, ":1\n", ":2\n", 1), strings.Replace(example, "secret", "new", 1)
 	fromWindows := "\ufeff" + strings.ReplaceAll(example, "\n", "\r\n")
 	for _, text := range []string{example, moved, rotated, fromWindows} {
