@@ -65,7 +65,7 @@ func objectsIn(t *testing.T, out string) map[string]map[string]any {
 // Rule: M-30, M-31.
 func TestChartIsValid(t *testing.T) {
 	s := newSchema(t, "k8s.io/api", "k8s.io/apimachinery", "github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring")
-	for _, values := range []string{"", conventionalValues, "proxy.perNode=true", allFeatures + "," + platformValues, "persistence.enabled=false,podAntiAffinityPreset=soft,syncReplicas=0,server.replicaCount=2"} {
+	for _, values := range []string{"", conventionalValues, "proxy.perNode=false", allFeatures + "," + platformValues, "persistence.enabled=false,podAntiAffinityPreset=soft,syncReplicas=0,server.replicaCount=2"} {
 		out, err := helm(t, "lint --strict", values)
 		require.NoError(t, err, out)
 		for name, object := range rendered(t, values) {
@@ -87,7 +87,7 @@ func TestChartIsValid(t *testing.T) {
 // Rule: M-31.
 func TestScalingRestartsOnlyTheSentinels(t *testing.T) {
 	before, after := rendered(t, ""), rendered(t, "server.replicaCount=5")
-	for _, name := range []string{"StatefulSet/cache-server", "Deployment/cache-proxy"} {
+	for _, name := range []string{"StatefulSet/cache-server", "Deployment/cache-proxy", "DaemonSet/cache-proxy"} {
 		require.Equal(t, at(before[name], "spec", "template"), at(after[name], "spec", "template"))
 	}
 	require.NotEqual(t, before["StatefulSet/cache-sentinel"], after["StatefulSet/cache-sentinel"])
@@ -219,7 +219,7 @@ func TestChartTakesPlatformValues(t *testing.T) {
 	}
 	own := strings.Fields("podLabels.a priorityClassName affinity.nodeAffinity.a tolerations[0].key extraEnvVars[0].name extraVolumes[0].name extraVolumeMounts[0].name sidecars[0].name")
 	for component, kind := range map[string]string{"server": "StatefulSet", "sentinel": "StatefulSet", "proxy": "Deployment"} {
-		all = rendered(t, component+"."+strings.Join(own, "=marker,"+component+".")+"=marker")
+		all = rendered(t, "proxy.perNode=false,"+component+"."+strings.Join(own, "=marker,"+component+".")+"=marker")
 		text := fmt.Sprint(all[kind+"/cache-"+component])
 		require.Equal(t, len(own), strings.Count(text, "marker"))
 		require.Equal(t, len(own), strings.Count(fmt.Sprint(all), "marker"))

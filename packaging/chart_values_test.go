@@ -44,7 +44,7 @@ func TestPullSecretsAndAnnotationsReachEveryPod(t *testing.T) {
 		require.Equal(t, "shop", at(object, "metadata", "annotations", "owner"), name)
 	}
 	pods := podsOf(all)
-	require.Len(t, pods, 6)
+	require.Len(t, pods, 7)
 	for name, pod := range pods {
 		require.Equal(t, "[map[name:a] map[name:b] map[name:c]]", fmt.Sprint(at(pod, "spec", "imagePullSecrets")), name)
 		require.Equal(t, "shop", at(pod, "metadata", "annotations", "owner"), name)
@@ -69,7 +69,7 @@ func TestImagesTakeARegistryAndADigest(t *testing.T) {
 	}
 	for global, registry := range map[string]string{"": "registry.example:5000", "mirror.example/hub": "mirror.example/hub"} {
 		text := fmt.Sprint(podsOf(rendered(t, values+",global.imageRegistry="+global)))
-		for repository, count := range map[string]int{"gosentinel": 6, "redis": 1, "oliver006/redis_exporter": 1} {
+		for repository, count := range map[string]int{"gosentinel": 7, "redis": 1, "oliver006/redis_exporter": 1} {
 			require.Equal(t, count, strings.Count(text, "image:"+registry+"/"+repository+"@"+digest+" "), repository)
 		}
 	}
@@ -153,57 +153,6 @@ func TestChartRefusesValuesWithoutEffect(t *testing.T) {
 		"topologySpreadConstraints[0].maxSkew=1":        "topologyKey",
 		"backup.serviceAccount.annotations.role=upload": "needs backup.serviceAccount.create",
 	})
-}
-
-// Rule: M-33.
-func TestProxyOnEachNode(t *testing.T) {
-	const perNode = "proxy.perNode=true"
-	plain, all := rendered(t, ""), rendered(t, perNode)
-	require.NotContains(t, fmt.Sprint(plain), "trafficDistribution")
-	require.Contains(t, plain, "PodDisruptionBudget/cache-proxy")
-	require.NotContains(t, all, "PodDisruptionBudget/cache-proxy")
-	require.NotContains(t, all, "Deployment/cache-proxy")
-	for name, object := range all {
-		var want any
-		if name == "Service/cache" || name == "Service/cache-read-only" {
-			want = "PreferSameNode"
-		}
-		require.Equal(t, want, at(object, "spec", "trafficDistribution"), name)
-	}
-	for _, name := range []string{"StatefulSet/cache-server", "StatefulSet/cache-sentinel"} {
-		require.Equal(t, plain[name], all[name])
-	}
-	daemon, deployed := podsOf(all)["DaemonSet/cache-proxy"], podsOf(plain)["Deployment/cache-proxy"]
-	require.Equal(t, at(deployed, "metadata"), at(daemon, "metadata"))
-	for _, field := range []string{"containers", "volumes"} {
-		require.Equal(t, at(deployed, "spec", field), at(daemon, "spec", field))
-	}
-	require.Nil(t, at(daemon, "spec", "topologySpreadConstraints"))
-
-	out, err := helm(t, "template cache --kube-version 1.33.5", perNode)
-	require.Error(t, err)
-	require.Contains(t, out, "proxy.perNode needs Kubernetes 1.34")
-	out, err = helm(t, "template cache --kube-version v1.34.0-vendor.1", perNode)
-	require.NoError(t, err, out)
-	requireRefused(t, map[string]string{perNode + ",proxy.replicaCount=3": "one proxy on each node"})
-}
-
-func TestProxiesCanLeaveTheServersNodes(t *testing.T) {
-	path := t.TempDir() + "/values.yaml"
-	require.NoError(t, os.WriteFile(path, []byte("proxy: {nodeSelector: {}}"), 0o600))
-	for flags, pods := range map[string]int{"": 4, "--values " + path: 3} {
-		out, err := helm(t, "template cache "+flags, "proxy.perNode=true,nodeSelector.pool=data")
-		require.NoError(t, err, out)
-		require.Equal(t, pods, strings.Count(out, `nodeSelector: {"pool":"data"}`), flags)
-	}
-}
-
-func TestNotesWarnOfClientsWithoutALocalProxy(t *testing.T) {
-	for values, warns := range map[string]bool{"": true, "proxy.perNode=true": false, "proxy.perNode=true,nodeSelector.pool=data": true} {
-		out, err := helm(t, "install cache --dry-run=client", values)
-		require.NoError(t, err, out)
-		require.Equal(t, warns, strings.Contains(out, "hang for 15 minutes"), values)
-	}
 }
 
 // The users' Secret can have "user default off".

@@ -64,13 +64,16 @@ sentinel:
     limits: {memory: 256Mi}
 
 proxy:
-  # Recommended; needs Kubernetes 1.34. Runs a proxy on each node, and sets trafficDistribution: PreferSameNode
-  # on its Services. Otherwise the clients of a lost node's proxy can hang for 15 minutes.
-  perNode: false
-  replicaCount: 2 # without perNode
+  # Adds a proxy on each node, which that node's clients prefer, so that they do not hang when another node is lost.
+  # null means true on Kubernetes 1.34 or later, unless you set replicaCount or affinity.podAntiAffinity.
+  perNode: null
+  # The proxies of the Deployment, which also serve nodes without a ready proxy. null means 2; 0 needs perNode: true.
+  replicaCount: null
   # nodeSelector: {} replaces the top-level one, here to allow all nodes.
   resources:
-    requests: {cpu: 100m, memory: 64Mi}
+    # Requests that you set apply to all proxies. By default, those of the Deployment request 100m and 64Mi,
+    # and the per-node proxies nothing, so that they fit on a full node.
+    requests: {}
     limits: {memory: 512Mi}
 
 # The Service for reads and writes.
@@ -152,7 +155,7 @@ networkPolicy:
 
 # "hard" gives each server and each Sentinel its own node. With "soft", one node's failure can stop the group.
 podAntiAffinityPreset: hard
-# For the servers, Sentinels and, without proxy.perNode, proxies. They replace the default, which prefers different zones.
+# For the servers, the Sentinels and the proxies' Deployment. They replace the default, which prefers different zones.
 # A constraint without a labelSelector counts the pods of its own component.
 topologySpreadConstraints: []
 nodeSelector: {}

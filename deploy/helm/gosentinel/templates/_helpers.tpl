@@ -258,7 +258,7 @@ volumes:
         {{- if and (eq $component "server") (.Values.auth.acl).existingSecret }}
         - secret: {name: {{ quote .Values.auth.acl.existingSecret }}, items: [{key: users.acl, path: users.acl}]}
         {{- end }}
-        {{- if $own.replicaCount }}
+        {{- if has $component (list "server" "sentinel" "proxy") }}
         # The configuration is part of the pod, so a bad one cannot reach a pod that the rollout has not replaced.
         - downwardAPI:
             items: [{path: {{ $component }}.conf, fieldRef: {fieldPath: "metadata.annotations['gosentinel/config']"}}]
@@ -288,25 +288,42 @@ volumes:
 {{- toYaml $constraints }}
 {{- end }}
 
-{{/* The start of a workload's spec, up to the pod's volumes. */}}
+{{/*
+"true" if each node runs a proxy, or else nothing. It is not the default with a podAntiAffinity, which
+could keep the Deployment's proxies and the DaemonSet's off each other's nodes.
+*/}}
+{{- define "gosentinel.perNode" -}}
+{{- $proxy := .Values.proxy }}
+{{- $isSupported := semverCompare ">=1.34.0-0" .Capabilities.KubeVersion.Version }}
+{{- $default := and $isSupported (kindIs "invalid" $proxy.replicaCount) (not ($proxy.affinity).podAntiAffinity) }}
+{{- if ternary $proxy.perNode $default (kindIs "bool" $proxy.perNode) }}true{{ end }}
+{{- end }}
+
+{{/* The number of proxies in the Deployment. */}}
+{{- define "gosentinel.proxyReplicas" -}}
+{{ ternary 2 .Values.proxy.replicaCount (kindIs "invalid" .Values.proxy.replicaCount) }}
+{{- end }}
+
+{{/* The start of a workload's spec, up to the pod's volumes. Takes (list $ component replicas), with 0 replicas for a DaemonSet. */}}
 {{- define "gosentinel.workload" -}}
 {{- $root := first . }}
-{{- $component := last . }}
-{{- $selector := include "gosentinel.selector" . | fromYaml | toJson }}
+{{- $component := index . 1 }}
+{{- $replicas := last . }}
+{{- $subject := list $root $component }}
+{{- $selector := include "gosentinel.selector" $subject | fromYaml | toJson }}
 {{- $affinity := (get $root.Values $component).affinity | default dict }}
-{{- $perNode := (get $root.Values $component).perNode }}
 {{- $config := print (include (printf "gosentinel.%s.conf" $component) $root) "\n" }}
-{{- if not $perNode -}}
-replicas: {{ (get $root.Values $component).replicaCount }}
+{{- if $replicas -}}
+replicas: {{ $replicas }}
 {{ end -}}
 selector:
   matchLabels: {{ $selector }}
 template:
   metadata:
-    labels: {{ include "gosentinel.podLabels" . }}
+    labels: {{ include "gosentinel.podLabels" $subject }}
     {{ include "gosentinel.annotations" (list $root (merge (dict "gosentinel/config" $config) $root.Values.podAnnotations)) }}
   spec:
-    {{- if $perNode }}
+    {{- if not $replicas }}
     affinity: {{ toJson $affinity }}
     {{- else }}
     affinity:
@@ -323,9 +340,9 @@ template:
         {{- end }}
       {{- end }}
     topologySpreadConstraints:
-      {{- include "gosentinel.spread" . | nindent 6 }}
+      {{- include "gosentinel.spread" $subject | nindent 6 }}
     {{- end }}
-    {{- include "gosentinel.pod" . | nindent 4 }}
+    {{- include "gosentinel.pod" $subject | nindent 4 }}
 {{- end }}
 
 {{/* Takes (list $ size). */}}

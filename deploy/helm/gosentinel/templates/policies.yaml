@@ -1,6 +1,5 @@
 {{- if dig "create" true (.Values.pdb | default dict) }}
-{{- /* A drain does not evict a DaemonSet's pods, and maxUnavailable cannot be computed for them. */}}
-{{- range list "server" "sentinel" (ternary "proxy" "" (not .Values.proxy.perNode)) | compact }}
+{{- range list "server" "sentinel" (ternary "proxy" "" (ne (include "gosentinel.proxyReplicas" .) "0")) | compact }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -10,6 +9,10 @@ spec:
   selector:
     matchLabels:
       {{- include "gosentinel.selector" (list $ .) | nindent 6 }}
+    {{- if eq . "proxy" }}
+    # Only the Deployment's pods: maxUnavailable cannot be computed for a DaemonSet's, which would block every drain.
+    matchExpressions: [{key: pod-template-hash, operator: Exists}]
+    {{- end }}
 {{- end }}
 {{- end }}
 {{- if .Values.networkPolicy.enabled }}

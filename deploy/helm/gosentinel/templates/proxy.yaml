@@ -1,10 +1,10 @@
-apiVersion: apps/v1
-kind: {{ if .Values.proxy.perNode }}DaemonSet{{ else }}Deployment{{ end }}
-{{ include "gosentinel.metadata" (list . "proxy") }}
-spec:
-  {{ if .Values.proxy.perNode }}updateStrategy{{ else }}strategy{{ end }}:
-    rollingUpdate: {maxUnavailable: 0, maxSurge: 1}
-  {{- include "gosentinel.workload" (list . "proxy") | nindent 2 }}
+{{- /* The pods of a proxy workload. Takes (list $ replicas requests); proxy.resources overrides the requests. */}}
+{{- define "gosentinel.proxies" -}}
+{{- $replicas := index . 1 }}
+{{- $resources := deepCopy (first .).Values.proxy.resources }}
+{{- $_ := set $resources "requests" (mergeOverwrite (last .) ($resources.requests | default dict)) }}
+{{- with first . }}
+  {{- include "gosentinel.workload" (list . "proxy" $replicas) | nindent 2 }}
       containers:
         - name: proxy
           {{- include "gosentinel.image" . | nindent 10 }}
@@ -13,7 +13,7 @@ spec:
             - {name: redis, containerPort: 6379}
             - {name: read-only, containerPort: 6380}
             - {name: http, containerPort: 8080}
-          resources: {{ toJson .Values.proxy.resources }}
+          resources: {{ toJson $resources }}
           # The proxy accepts connections until the Service has stopped sending them.
           lifecycle: {preStop: {sleep: {seconds: 5}}}
           {{- include "gosentinel.env" . | nindent 10 }}
@@ -25,3 +25,30 @@ spec:
           {{- include "gosentinel.container" . | nindent 10 }}
             {{- include "gosentinel.more" (list .Values.proxy.extraVolumeMounts 12) }}
         {{- include "gosentinel.more" (list .Values.proxy.sidecars 8) }}
+{{- end }}
+{{- end }}
+
+{{- /* The Deployment stays beside the DaemonSet, so that proxy.perNode can change without a gap in service. */}}
+{{- with include "gosentinel.proxyReplicas" . | int }}
+---
+apiVersion: apps/v1
+kind: Deployment
+{{ include "gosentinel.metadata" (list $ "proxy") }}
+spec:
+  strategy:
+    rollingUpdate: {maxUnavailable: 0, maxSurge: 1}
+  {{- include "gosentinel.proxies" (list $ . (dict "cpu" "100m" "memory" "64Mi")) }}
+{{- end }}
+{{- if include "gosentinel.perNode" . }}
+---
+apiVersion: apps/v1
+kind: DaemonSet
+{{ include "gosentinel.metadata" (list . "proxy") }}
+spec:
+  # A node keeps its old proxy until the new one is ready, or its clients would move to another node's proxy and stay there.
+  # No node waits for another, and without requests the new proxy fits on a full node.
+  updateStrategy:
+    rollingUpdate: {maxUnavailable: 0, maxSurge: 100%}
+  {{- /* An omitted request would default to the limit. */}}
+  {{- include "gosentinel.proxies" (list . 0 (dict "cpu" "0" "memory" "0")) }}
+{{- end }}

@@ -4,7 +4,7 @@ kind: StatefulSet
 spec:
   serviceName: {{ include "gosentinel.name" . }}-headless
   podManagementPolicy: Parallel
-  {{- include "gosentinel.workload" (list . "sentinel") | nindent 2 }}
+  {{- include "gosentinel.workload" (list . "sentinel" .Values.sentinel.replicaCount) | nindent 2 }}
       containers:
         - name: sentinel
           {{- include "gosentinel.image" . | nindent 10 }}

@@ -6,7 +6,7 @@ spec:
   serviceName: {{ include "gosentinel.name" . }}-headless
   # No server is ready until the others are up. Updates still replace one pod at a time.
   podManagementPolicy: Parallel
-  {{- include "gosentinel.workload" (list . "server") | nindent 2 }}
+  {{- include "gosentinel.workload" (list . "server" .Values.server.replicaCount) | nindent 2 }}
         - {name: run, emptyDir: {}}
         {{- if not .Values.persistence.enabled }}
         - {name: data, emptyDir: {}}

@@ -10,7 +10,7 @@ spec:
   {{- if ne ($service.type | default "ClusterIP") "ClusterIP" }}
   type: {{ $service.type }}
   {{- end }}
-  {{- if and $.Values.proxy.perNode (eq (index . 1) "proxy") }}
+  {{- if and (include "gosentinel.perNode" $) (eq (index . 1) "proxy") }}
   trafficDistribution: PreferSameNode
   {{- end }}
   selector:

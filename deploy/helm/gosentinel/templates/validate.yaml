@@ -15,9 +15,8 @@
 {{- if semverCompare "<1.34.0-0" $.Capabilities.KubeVersion.Version }}
 {{- fail (printf "proxy.perNode needs Kubernetes 1.34 for trafficDistribution: PreferSameNode, but the version is %s; with helm template, pass --kube-version" $.Capabilities.KubeVersion.Version) }}
 {{- end }}
-{{- if or (ne (int .proxy.replicaCount) 2) .proxy.topologySpreadConstraints }}
-{{- fail "proxy.perNode runs one proxy on each node: leave proxy.replicaCount at its default of 2, and proxy.topologySpreadConstraints empty" }}
-{{- end }}
+{{- else if eq (include "gosentinel.proxyReplicas" $) "0" }}
+{{- fail "proxy.replicaCount=0 needs proxy.perNode=true, or there would be no proxy" }}
 {{- end }}
 {{- if not .image.repository }}
 {{- fail "image.repository is required: build deploy/docker/Dockerfile, push it, and pass --set image.repository=<your image>" }}

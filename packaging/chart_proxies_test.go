@@ -1,0 +1,105 @@
+package packaging
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Rule: M-33.
+func TestWhenEachNodeGetsAProxy(t *testing.T) {
+	const released = " --values ../testdata/releases/50f8d707/chart/values.yaml" // what --reuse-values keeps
+	for _, c := range []struct {
+		flags, values string
+		perNode       bool
+		replicas      any
+	}{
+		{"", "", true, 2},
+		{"--kube-version v1.34.0-vendor.1", "", true, 2},
+		{"--kube-version 1.33.5", "", false, 2},
+		{"", "proxy.perNode=false", false, 2},
+		{"", "proxy.replicaCount=2", false, 2},
+		{"", "proxy.affinity.podAntiAffinity.a=b", false, 2},
+		{"", "proxy.affinity.nodeAffinity.a=b", true, 2},
+		{"", "proxy.perNode=true,proxy.replicaCount=3", true, 3},
+		{"", "proxy.perNode=true,proxy.replicaCount=0", true, nil},
+		{"--values " + tempFile(t, "proxy: {perNode: true, replicaCount: 0}"), "", true, nil},
+		{released, "", false, 2},
+		{released, "proxy.perNode=true", true, 2},
+	} {
+		out, err := helm(t, "template cache "+c.flags, c.values)
+		require.NoError(t, err, out)
+		all := objectsIn(t, out)
+		require.Equal(t, c.perNode, all["DaemonSet/cache-proxy"] != nil, c)
+		require.Equal(t, c.replicas, at(all["Deployment/cache-proxy"], "spec", "replicas"), c)
+		require.Equal(t, c.replicas != nil, all["PodDisruptionBudget/cache-proxy"] != nil, c)
+		for name, object := range all {
+			var want any
+			if c.perNode && (name == "Service/cache" || name == "Service/cache-read-only") {
+				want = "PreferSameNode"
+			}
+			require.Equal(t, want, at(object, "spec", "trafficDistribution"), name, c)
+		}
+	}
+	out, err := helm(t, "template cache --kube-version 1.33.5", "proxy.perNode=true")
+	require.Error(t, err)
+	require.Contains(t, out, "proxy.perNode needs Kubernetes 1.34")
+	requireRefused(t, map[string]string{"proxy.replicaCount=0": "needs proxy.perNode=true"})
+}
+
+// Rule: M-33.
+func TestPerNodeReplacesNoPod(t *testing.T) {
+	plain, all := rendered(t, "proxy.perNode=false"), rendered(t, "")
+	for _, name := range []string{"StatefulSet/cache-server", "StatefulSet/cache-sentinel", "Deployment/cache-proxy"} {
+		require.Equal(t, plain[name], all[name])
+	}
+	daemon, deployed := podsOf(all)["DaemonSet/cache-proxy"], podsOf(all)["Deployment/cache-proxy"]
+	require.Equal(t, at(deployed, "metadata"), at(daemon, "metadata"))
+	require.Equal(t, at(deployed, "spec", "volumes"), at(daemon, "spec", "volumes"))
+	require.Nil(t, at(daemon, "spec", "topologySpreadConstraints"))
+	require.Equal(t, "[map[key:pod-template-hash operator:Exists]]", fmt.Sprint(at(all["PodDisruptionBudget/cache-proxy"], "spec", "selector", "matchExpressions")))
+}
+
+// Rule: M-33.
+func TestNodeProxiesFitOnAFullNode(t *testing.T) {
+	for values, want := range map[string][2]string{
+		"":                                 {"cpu:0 memory:0", "cpu:100m memory:64Mi"},
+		"proxy.resources.requests=null":    {"cpu:0 memory:0", "cpu:100m memory:64Mi"},
+		"proxy.resources.requests.cpu=20m": {"cpu:20m memory:0", "cpu:20m memory:64Mi"},
+		"proxy.resources.requests.cpu=0":   {"cpu:0 memory:0", "cpu:0 memory:64Mi"},
+	} {
+		all := rendered(t, values)
+		for i, name := range []string{"DaemonSet/cache-proxy", "Deployment/cache-proxy"} {
+			require.Contains(t, fmt.Sprint(all[name]), "resources:map[limits:map[memory:512Mi] requests:map["+want[i]+"]]", values)
+		}
+		require.Equal(t, "map[maxSurge:100% maxUnavailable:0]", fmt.Sprint(at(all["DaemonSet/cache-proxy"], "spec", "updateStrategy", "rollingUpdate")))
+	}
+}
+
+func TestNotesWarnOfClientsWithoutALocalProxy(t *testing.T) {
+	for values, warns := range map[string]bool{"": false, "proxy.perNode=false": true, "nodeSelector.pool=data": true, "proxy.nodeSelector.pool=data": true} {
+		out, err := helm(t, "install cache --dry-run=client", values)
+		require.NoError(t, err, out)
+		require.Equal(t, warns, strings.Contains(out, "hang for 15 minutes"), values)
+	}
+}
+
+func TestPrintedOptionLetsProxiesLeaveTheServersNodes(t *testing.T) {
+	for dir, prefix := range map[string]string{"../" + chart: "", parentChart(t): "gosentinel."} {
+		values := fmt.Sprintf("%[1]simage.repository=x,%[1]sauth.password=secret,%[1]snodeSelector.pool=data", prefix)
+		const install = "install cache --dry-run=client --render-subchart-notes "
+		before, err := helmOn(t, dir, install, values)
+		require.NoError(t, err, before)
+		option := regexp.MustCompile(`add this to helm upgrade: (\S+) '(\S+)'`).FindStringSubmatch(before)
+		require.NotNil(t, option, before)
+		after, err := helmOn(t, dir, install+option[1]+" "+option[2], values)
+		require.NoError(t, err, after)
+		const selector = `nodeSelector: {"pool":"data"}`
+		require.Equal(t, 5, strings.Count(before, selector))
+		require.Equal(t, 3, strings.Count(after, selector), "the servers, the Sentinels and the test")
+		require.NotContains(t, after, "hang for 15 minutes")
+	}
+}
