@@ -72,7 +72,7 @@ proxy:
   # nodeSelector: {} replaces the top-level one, here to allow all nodes.
   resources:
     # Requests that you set apply to all proxies. By default, those of the Deployment request 100m and 64Mi,
-    # and the per-node proxies nothing, so that they fit on a full node.
+    # and the per-node proxies nothing, so that they fit on a full node. With cgroup v1, request at least 25m.
     requests: {}
     limits: {memory: 512Mi}
 
