@@ -50,12 +50,13 @@ func upgradeAndRollBack(t *testing.T, commit, number string) {
 	}
 	const version = "kubectl exec cache-server-0 -c server -- /opt/gosentinel/gosentinel version"
 	save("old")
-	r.scenario("upgrade from "+number, func() {
-		r.run("helm upgrade cache $chart --reset-then-reuse-values --set image.tag=test,server.journal=24h")
-	})
+	r.scenario("upgrade from "+number, r.withLibrary("helm upgrade cache $chart --reset-then-reuse-values --set image.tag=test,server.journal=24h"))
+	if *kubeconfig == "" { // another cluster may be too old
+		require.True(t, r.hasNodeProxies())
+	}
 	require.NotContains(t, r.run(version), "gosentinel "+number)
 	save("new")
-	r.scenario("rollback to "+number, func() { r.run("helm rollback cache") })
+	r.scenario("rollback to "+number, r.withLibrary("helm rollback cache"))
 	require.Contains(t, r.run(version), "gosentinel "+number)
 
 	r.run("kubectl delete pod writer")

@@ -12,13 +12,13 @@ import (
 )
 
 // changesWithoutRestart runs the scenarios that all containers and servers must survive, and then the
-// advice that replaces a pod.
+// advice that replaces a pod. The release has no per-node proxies, so the application then gets a sidecar.
 //
 // Rule: M-33.
 func changesWithoutRestart(t *testing.T) {
 	r := newRelease(t, "redis-cli")
 	r.setOnlyUser("billing")
-	r.install("--set server.image.tag=test-8,auth.acl.existingSecret=users")
+	r.install("--set server.image.tag=test-8,auth.acl.existingSecret=users,proxy.replicaCount=2")
 	before := r.processIDs()
 	if *kubeconfig == "" {
 		r.scenario("partition a proxy", r.partitionProxy)
@@ -27,6 +27,10 @@ func changesWithoutRestart(t *testing.T) {
 	r.scenario("edit the users", r.replaceUser)
 	require.Equal(t, before, r.processIDs())
 	r.scenario("follow the advice for a hung server", r.replaceHungReplica)
+	r.useSidecar()
+	if *kubeconfig == "" {
+		r.scenario("network partition with a sidecar", func() { r.failNode(r.masterNode(), "cut", "heal") })
+	}
 }
 
 // processIDs returns the IDs of the containers and the run IDs of the servers in them.
@@ -110,7 +114,7 @@ func (r *release) runAdvice(prefix string) string {
 // partitionProxy isolates one pod, not its node: Kubernetes removes the pods of an unreachable node
 // from their Services regardless of their probes.
 func (r *release) partitionProxy() {
-	proxies := strings.Fields(r.run("kubectl get pods -o jsonpath={.items[*].metadata.name}" + ownPods + ",app.kubernetes.io/component=proxy"))
+	proxies := strings.Fields(r.run("kubectl get pods -o jsonpath={.items[*].metadata.name}" + proxyPods))
 	require.Len(r.t, proxies, 2)
 	r.awaitEndpoints(proxies...)
 

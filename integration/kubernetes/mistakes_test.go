@@ -65,7 +65,12 @@ func mistakes(t *testing.T) {
 		r.upgrade("'server.extraConfig=timeout 400'")
 		r.run("kubectl wait --for=condition=Ready=false pod/cache-server-1 --timeout 2m; helm rollback cache")
 	})
-	r.scenario("other Secret", r.useOtherSecret)
+	if *kubeconfig == "" {
+		r.scenario("upgrade with a full node", r.upgradeWithFullNode)
+		r.scenario("bad value for the proxies", r.breakProxies)
+		r.scenario("follow the notes", r.followNotes)
+	}
+	r.scenario("other Secret", r.useOtherSecret) // after the upgrades, which would conflict with its patch
 	if *kubeconfig == "" {
 		r.scenario("lost node", r.replaceNode)
 	}

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -31,7 +32,6 @@ type release struct {
 	dir        string
 	repository string
 	cli        string // redis-cli or valkey-cli
-	perNode    bool   // installed with proxy.perNode
 }
 
 func newRelease(t *testing.T, cli string) *release {
@@ -97,26 +97,27 @@ func (r *release) upgrade(values string) {
 	r.run("helm upgrade cache $chart --reuse-values --set " + values)
 }
 
-// proxies returns the kind and name of the proxies' workload.
-func (r *release) proxies() string {
-	if r.perNode {
-		return "daemonset/cache-proxy"
-	}
-	return "deployment/cache-proxy"
-}
+// hasNodeProxies reports whether the release has a proxy on each node.
+func (r *release) hasNodeProxies() bool { return r.run("kubectl get daemonset -o name"+ownPods) != "" }
 
 // pods returns the number of pods, with three Sentinels and the proxies.
 func (r *release) pods(servers int) int {
-	if r.perNode {
-		return servers + 3 + 3
+	const others = 3 + 2
+	if !r.hasNodeProxies() {
+		return servers + others
 	}
-	return servers + 3 + 2
+	if *kubeconfig == "" {
+		return servers + others + 3 // the DaemonSet omits a node that has only just returned
+	}
+	nodes, err := strconv.Atoi(r.run("kubectl get daemonset cache-proxy -o jsonpath={.status.desiredNumberScheduled}"))
+	require.NoError(r.t, err)
+	return servers + others + nodes
 }
 
 // settle waits until all pods are current and ready, and the Sentinels know exactly that many servers.
 func (r *release) settle(servers int) {
 	r.t.Helper()
-	r.run("for w in statefulset/cache-server statefulset/cache-sentinel " + r.proxies() + "; do kubectl rollout status $w --timeout 3m; done")
+	r.run("for w in $(kubectl get statefulset,deployment,daemonset -o name" + ownPods + "); do kubectl rollout status $w --timeout 3m; done")
 	r.until("kubectl get pods --no-headers"+ownPods, fmt.Sprintf(`^(\S+ +1/1 +Running.*\n?){%d}$`, r.pods(servers)))
 	r.until("kubectl exec cache-sentinel-0 -- gosentinel status", fmt.Sprintf(`ready .* %[1]d/%[1]d +3/3 .* active k=1 %[2]d/%[2]d`, servers-1, servers))
 }
@@ -188,6 +189,15 @@ func (r *release) masterNode() string {
 	return r.nodeOf(r.master())
 }
 
+// replicaNode returns the node of a replica that shares it with neither the master nor the application.
+func (r *release) replicaNode() string {
+	avoid := []string{r.masterNode(), r.nodeOf("writer")}
+	nodes := strings.Fields(r.run("kubectl get pods -o jsonpath={..nodeName}" + ownPods + ",app.kubernetes.io/component=server"))
+	nodes = slices.DeleteFunc(nodes, func(node string) bool { return slices.Contains(avoid, node) })
+	require.NotEmpty(r.t, nodes)
+	return nodes[0]
+}
+
 // query returns a script that sends a command to the server in a pod.
 func query(pod, command string) string {
 	return "kubectl exec " + pod + " -c server -- sh -c 'REDISCLI_AUTH=$(head -1 /etc/gosentinel/password) redis-cli -s /opt/gosentinel/server.sock " + command + "'"
@@ -196,10 +206,13 @@ func query(pod, command string) string {
 // guide returns the shell block under a heading of the Kubernetes guide.
 func (r *release) guide(heading string) string { return r.guideIn("kubernetes.md", heading) }
 
-func (r *release) guideIn(file, heading string) string {
+func (r *release) guideIn(file, heading string) string { return r.block(file, heading, "sh") }
+
+// block returns the first code block in a language under a heading of a guide.
+func (r *release) block(file, heading, language string) string {
 	text, err := os.ReadFile("../../docs/guides/" + file)
 	require.NoError(r.t, err)
-	block := regexp.MustCompile("(?s)\n## " + heading + "\n.*?```sh\n(.*?)```").FindSubmatch(text)
+	block := regexp.MustCompile("(?s)\n###? " + heading + "\n.*?```" + language + "\n(.*?)```").FindSubmatch(text)
 	require.NotNil(r.t, block, heading)
 	return string(block[1])
 }
