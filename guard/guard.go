@@ -121,6 +121,10 @@ const (
 	jumpMost   = 1 << 32          // an epoch so far ahead is not believed
 )
 
+// DormantPeriod replaces restPeriod for a proxy without clients. It must stay below tellKept, and
+// below the time for which a Sentinel remembers that somebody listens for its bell.
+const DormantPeriod = 5 * time.Second
+
 // Guard is that of one master. Make it with New; one caller at a time.
 type Guard struct {
 	length  time.Duration
@@ -130,6 +134,7 @@ type Guard struct {
 
 	wanted  time.Duration // when somebody last wanted to write
 	nextAsk time.Duration
+	dormant bool
 	route   Route
 	lowerAt time.Duration // since when a majority tells an older configuration than the route; 0 = none does
 
@@ -185,6 +190,16 @@ func New(now, length time.Duration) *Guard {
 
 // SetLength changes how long the leases are that it asks for from now on.
 func (g *Guard) SetLength(d time.Duration) { g.length = d }
+
+// SetDormant says whether the proxy has no clients. When that ends, the next Step queries all sources.
+//
+// Rule: P-150.
+func (g *Guard) SetDormant(dormant bool) {
+	if g.dormant && !dormant {
+		g.nextAsk = g.now
+	}
+	g.dormant = dormant
+}
 
 // NextDeadline is when Tick is due.
 func (g *Guard) NextDeadline() time.Duration {
@@ -252,9 +267,12 @@ func (g *Guard) find(name string) *source {
 func (g *Guard) rests() bool { return g.now >= g.wanted+restAfter }
 
 func (g *Guard) askAll() (out []Action) {
-	if g.rests() {
+	switch {
+	case g.rests() && g.dormant:
+		g.nextAsk = g.now + DormantPeriod
+	case g.rests():
 		g.nextAsk = g.now + restPeriod
-	} else {
+	default:
 		g.nextAsk = g.now + g.length/4
 	}
 	// One that is gone is remembered as long as it may be one of the voters.

@@ -284,3 +284,20 @@ func TestIdleProxyReleasesItsLastLeaseForAVote(t *testing.T) {
 	p.step(Told{Source: "a", Serial: p.serial["a"], Route: old, Voters: 3, Voting: true})
 	require.Equal(t, "release a", p.step(Passed{Round: p.lease.Round}))
 }
+
+// Rule: P-150.
+func TestDormantProxyPollsRarelyUntilItWakes(t *testing.T) {
+	require.Less(t, DormantPeriod, tellKept)
+	p := newProxy(t, "a")
+	p.g.SetDormant(true)
+	p.now += length
+	require.Equal(t, "ask a 250ms", p.step(Tick{}))
+	require.Equal(t, p.now+length/4, p.g.NextDeadline(), "a lease that is wanted is still renewed")
+	p.now += restAfter
+	require.Equal(t, "ask a 0s", p.step(Tick{}))
+	require.Equal(t, p.now+DormantPeriod, p.g.NextDeadline())
+	require.Equal(t, "ask a 0s", p.step(Bell{"a"}))
+	p.g.SetDormant(false)
+	require.Equal(t, "ask a 0s", p.step(Tick{}))
+	require.Equal(t, p.now+restPeriod, p.g.NextDeadline())
+}

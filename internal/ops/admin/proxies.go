@@ -13,8 +13,8 @@ import (
 )
 
 // proxyIdleLimit is the idle time, in seconds, above which a proxy's connection is a leftover.
-// A running proxy queries every Sentinel at least once a second.
-const proxyIdleLimit = 5
+// A running proxy queries every Sentinel at least every 5 s.
+const proxyIdleLimit = 7
 
 // Proxy is a proxy that Sentinels have as a client.
 type Proxy struct {
@@ -77,4 +77,13 @@ func Dialable(listen, other string) string {
 		return listen
 	}
 	return net.JoinHostPort(own, port)
+}
+
+// ProxyPlace adds a proxy's host to a listening address that does not name it. Local proxies have the
+// same address on every host.
+func ProxyPlace(listen, host string) string {
+	if own, _, _ := net.SplitHostPort(listen); host == "" || own == host {
+		return listen
+	}
+	return listen + " of host " + host
 }

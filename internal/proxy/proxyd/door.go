@@ -102,6 +102,7 @@ func (s *server) acceptClient(option ListenOption, fd int) {
 	if option.TLS {
 		sock = sock.Encrypt(tls.Server, s.keys.now.Load().clients)
 	}
+	s.tracking.dormancy.admit()
 	s.engine.Accept(option.endpoint(), sock)
 }
 

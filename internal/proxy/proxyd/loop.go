@@ -51,6 +51,7 @@ type loop struct {
 	witness *witness // nil until the first topology
 	login   loginCheck
 	probe   masterProbe
+	checkAt time.Time // when a dormant proxy next runs those two tests
 
 	isolation isolationWatch
 
@@ -114,6 +115,11 @@ func (l *loop) run(ctx context.Context) {
 			l.answerHolders()
 		case set := <-l.settings:
 			l.change(ctx, &set)
+			l.wake(ctx) // to test the new settings
+		case <-l.dormancy.alarm:
+			l.wake(ctx)
+		case <-l.dormancy.deadline:
+			l.dormancy.finishWaking()
 		case q := <-l.asked:
 			l.control(ctx, q)
 		case <-l.wanted:
@@ -133,18 +139,25 @@ func (l *loop) run(ctx context.Context) {
 			l.isolation.testing = false
 			l.checkIsolation(ctx)
 		case <-timer.C:
+			l.checkDormancy(ctx)
+			l.reportRefusal() // before the lease request, which would end an older report
 			if l.engine.Wrote() || !l.heldAt.IsZero() {
 				l.step(ctx, guard.Wanted{})
 			}
 			l.step(ctx, guard.Tick{})
 			l.checkHold(ctx)
 			l.look()
-			l.checkLogin(ctx)
-			l.probeMaster(ctx)
+			l.checkMaster(ctx)
 			l.checkIsolation(ctx)
 			l.publish(ctx) // also repeats the DNS lookups that are due
 		}
-		l.pollServers(pollPeriod)
+		l.pollServers(l.period(pollPeriod))
+		for _, s := range l.sentinels {
+			s.flush()
+		}
+		if l.dormancy.isWaking() && l.hasCurrentRoute() {
+			l.dormancy.finishWaking()
+		}
 		timer.Reset(max(time.Millisecond, l.g.NextDeadline()-engine.Now()))
 	}
 }
@@ -195,7 +208,7 @@ func (l *loop) watch(ctx context.Context, addr string, seed bool) {
 		return
 	}
 	ctx, end := context.WithCancel(ctx)
-	s := &sentinel{addr: addr, keys: l.keys, seed: seed, end: end, listed: time.Now(), problems: problems{}}
+	s := &sentinel{addr: addr, keys: l.keys, dormancy: l.dormancy, seed: seed, end: end, listed: time.Now(), problems: problems{}}
 	l.sentinels = append(l.sentinels, s)
 	go s.run(ctx, l.heard)
 }
@@ -277,6 +290,7 @@ func (l *loop) hear(ctx context.Context, h heard) {
 	case s.twin != nil: // the last words
 	case h.conn != nil:
 		s.conn, s.asked, s.looks, s.runID, s.refuses = h.conn, nil, nil, "", false
+		s.unsent = nil
 		s.servers = serverReport{runIDs: s.servers.runIDs}
 		s.greet(l.set)
 	case h.read && h.value.Kind == resp.Push && !s.confirmsSubscription(h.value):
@@ -390,7 +404,7 @@ func (l *loop) answer(ctx context.Context, s *sentinel, to asked, v resp.Value) 
 
 // look queries the Sentinels for their peers.
 func (l *loop) look() {
-	if time.Since(l.lookAt) < lookPeriod {
+	if time.Since(l.lookAt) < l.period(lookPeriod) {
 		return
 	}
 	for _, s := range l.sentinels {

@@ -26,15 +26,17 @@ const bell = "__gosentinel__:lease"
 type sentinel struct {
 	voters int // in its last reply to a lease request
 
-	addr  string
-	keys  *keys
-	seed  bool // the settings name it
-	end   context.CancelFunc
-	conn  net.Conn // nil = it is not connected
-	runID string   // "" = it has not told yet
+	addr     string
+	keys     *keys
+	dormancy *dormancy
+	seed     bool // the settings name it
+	end      context.CancelFunc
+	conn     net.Conn // nil = it is not connected
+	runID    string   // "" = it has not told yet
 	// twin is the same Sentinel at another address: while that one is connected this one is left alone. nil = there is none.
 	twin    *sentinel
 	asked   []asked // what it has to answer, the oldest first
+	unsent  []byte  // the requests that wait for flush
 	refuses bool    // it has answered something with an error, on this connection
 	// rejectsLogin says that its last reply to HELLO was WRONGPASS.
 	rejectsLogin bool
@@ -128,7 +130,7 @@ func (s *sentinel) read(ctx context.Context, conn net.Conn, tell chan<- heard, r
 	defer stop()
 	buf, part := make([]byte, 0, 4096), make([]byte, 4096)
 	for {
-		if err := conn.SetReadDeadline(time.Now().Add(silentMost)); err != nil {
+		if err := s.extendReadDeadline(conn); err != nil {
 			return err
 		}
 		n, err := conn.Read(part)
@@ -152,6 +154,10 @@ func (s *sentinel) read(ctx context.Context, conn net.Conn, tell chan<- heard, r
 	}
 }
 
+func (s *sentinel) extendReadDeadline(conn net.Conn) error {
+	return conn.SetReadDeadline(time.Now().Add(silentMost + s.dormancy.slack()))
+}
+
 func send(ctx context.Context, to chan<- heard, h heard) bool {
 	select {
 	case to <- h:
@@ -164,17 +170,25 @@ func send(ctx context.Context, to chan<- heard, h heard) bool {
 // ask sends a request that comes of no guard.Ask.
 func (s *sentinel) ask(what question, args ...string) { s.askAs(asked{what: what}, args...) }
 
-// askAs sends a request, whose answer is known by what.
+// askAs queues a request, whose answer is known by what.
 func (s *sentinel) askAs(what asked, args ...string) {
 	if s.conn == nil {
 		return
 	}
-	_ = s.conn.SetWriteDeadline(time.Now().Add(writeTimeout)) // Write says what is wrong
-	if _, err := s.conn.Write(resp.AppendCommand(nil, args...)); err != nil {
-		s.conn.Close() // its goroutine tells the loop
+	s.unsent = resp.AppendCommand(s.unsent, args...)
+	s.asked = append(s.asked, what)
+}
+
+// flush sends the requests of one turn of the loop together, which wakes the Sentinel only once.
+func (s *sentinel) flush() {
+	if s.conn == nil || len(s.unsent) == 0 {
 		return
 	}
-	s.asked = append(s.asked, what)
+	_ = s.conn.SetWriteDeadline(time.Now().Add(writeTimeout)) // Write says what is wrong
+	if _, err := s.conn.Write(s.unsent); err != nil {
+		s.conn.Close() // its goroutine tells the loop
+	}
+	s.unsent = s.unsent[:0]
 }
 
 // greet is what each connection begins with.

@@ -89,7 +89,6 @@ func (l *loop) pollServers(period time.Duration) {
 		}
 		l.polledAt = time.Now()
 		s.ask(askMaster, "SENTINEL", "MASTER", l.set.Master)
-		l.reportRefusal(s)
 		if l.readOnly || !s.servers.denied {
 			s.ask(askReplicas, "SENTINEL", "REPLICAS", l.set.Master)
 		}

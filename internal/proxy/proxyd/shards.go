@@ -41,12 +41,13 @@ type shards struct {
 	lockout       isolation.Detector
 	verdict       isolationVerdict
 
-	timeout time.Duration // cluster-node-timeout, the longest that a node has told
-	hurryAt time.Time     // when all were last asked since somebody waits
-	said    cluster.Map   // by all nodes
-	now     *cluster.View // the same as one; nil = nobody has said anything
-	state   string        // in words, "" before anything is known
-	slot    int           // that the master of the one shard has
+	timeout  time.Duration // cluster-node-timeout, the longest that a node has told
+	hurryAt  time.Time     // when all were last asked since somebody waits
+	lookedAt time.Time
+	said     cluster.Map   // by all nodes
+	now      *cluster.View // the same as one; nil = nobody has said anything
+	state    string        // in words, "" before anything is known
+	slot     int           // that the master of the one shard has
 
 	// What the engine has: all nodes, or the master of the one shard.
 	published []engine.Node
@@ -74,6 +75,9 @@ func (l *shards) run(ctx context.Context) {
 	var pollDue <-chan time.Time // nil unless the engine has requested an early poll
 	for {
 		l.completeConfirmations()
+		if l.dormancy.isWaking() && l.hasCurrentRoute() {
+			l.finishWaking(ctx)
+		}
 		select {
 		case <-ctx.Done():
 			return
@@ -84,13 +88,15 @@ func (l *shards) run(ctx context.Context) {
 				pollDue = time.After(max(nodeGap, time.Duration(len(l.nodes))*nodeHurry) - time.Since(l.hurryAt))
 			}
 		case <-pollDue:
-			pollDue, l.hurryAt = nil, time.Now()
-			l.resolver.hurry(ctx)
-			for _, n := range l.nodes {
-				newest(n.ask, struct{}{})
-			}
+			pollDue = nil
+			l.pollAll(ctx)
+		case <-l.dormancy.alarm:
+			l.wake(ctx)
+		case <-l.dormancy.deadline:
+			l.finishWaking(ctx)
 		case set := <-l.settings:
 			l.change(ctx, &set)
+			l.wake(ctx) // to test the new settings
 		case q := <-l.asked:
 			l.control(q)
 		case q := <-l.inspect:
@@ -99,10 +105,36 @@ func (l *shards) run(ctx context.Context) {
 			l.resolver.record(result)
 			l.look(ctx)
 		case <-timer.C:
-			l.look(ctx)
-			l.probeMasters(ctx)
-			l.checkLockout(engine.Now())
+			l.tick(ctx)
 		}
+	}
+}
+
+func (l *shards) tick(ctx context.Context) {
+	l.dormancy.sleep(l.mustStayAwake())
+	l.checkLockout(engine.Now())
+	if l.dormancy.isDormant() && time.Since(l.lookedAt) < pollPeriod {
+		return
+	}
+	l.look(ctx)
+	if !l.dormancy.isDormant() {
+		l.probeMasters(ctx)
+	}
+}
+
+func (l *shards) pollAll(ctx context.Context) {
+	l.hurryAt = time.Now()
+	l.resolver.hurry(ctx)
+	for _, n := range l.nodes {
+		newest(n.ask, struct{}{})
+	}
+}
+
+// setPollPeriod applies from each node's next poll.
+func (l *shards) setPollPeriod() {
+	period := max(nodePeriod, time.Duration(len(l.nodes))*nodeShare, l.dormancy.slack())
+	for _, n := range l.nodes {
+		n.pause.Store(int64(period))
 	}
 }
 
@@ -172,15 +204,19 @@ func addressOf(n *cluster.Node) string { return net.JoinHostPort(n.Addr.IP, strc
 
 // silent is after how long without an answer a node has no vote.
 func (l *shards) silent() time.Duration {
-	return max(l.timeout/2, 3*time.Duration(len(l.nodes))*nodeShare, 3*nodePeriod)
+	limit := max(l.timeout/2, 3*time.Duration(len(l.nodes))*nodeShare, 3*nodePeriod)
+	if l.dormancy.isDormant() || l.dormancy.isWaking() {
+		return limit + dormantPeriod
+	}
+	return limit
 }
 
 // look forgets nodes that are gone, and looks who answers still.
 func (l *shards) look(ctx context.Context) {
-	period := max(nodePeriod, time.Duration(len(l.nodes))*nodeShare)
+	l.lookedAt = time.Now()
+	l.setPollPeriod()
 	for k := len(l.nodes) - 1; k >= 0; k-- {
 		n := l.nodes[k]
-		n.pause.Store(int64(period))
 		if !n.seed && n.err != nil && time.Since(n.listed) > forgetAfter && time.Since(n.heardAt) > forgetAfter {
 			n.end()
 			l.nodes = slices.Delete(l.nodes, k, k+1)

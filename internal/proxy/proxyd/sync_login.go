@@ -21,11 +21,12 @@ const (
 //
 // Rule: SY-18.
 type loginCheck struct {
-	subject   loginSubject
-	startedAt time.Time
-	running   bool
-	results   chan error // has room for one
-	refusal   string
+	subject    loginSubject
+	startedAt  time.Time
+	running    bool
+	results    chan error // has room for one
+	refusal    string
+	reportedAt time.Time
 }
 
 // loginSubject is what a result is valid for.
@@ -74,9 +75,15 @@ func (c *loginCheck) record(err error) {
 	}
 }
 
-// reportRefusal is sent with each poll, because a Sentinel forgets the report after a few seconds.
-func (l *loop) reportRefusal(s *sentinel) {
-	if l.login.refusal != "" && !s.original {
-		s.ask(askReport, "SENTINEL", "LEASE", l.holder, "1", syncrep.Refusing, l.set.Master, l.login.refusal)
+// reportRefusal repeats the report, because a Sentinel forgets it after a few seconds.
+func (l *loop) reportRefusal() {
+	if l.login.refusal == "" || time.Since(l.login.reportedAt) < pollPeriod {
+		return
+	}
+	l.login.reportedAt = time.Now()
+	for _, s := range l.sentinels {
+		if s.connected() && !s.original && !s.hasPending(askReport) {
+			s.ask(askReport, "SENTINEL", "LEASE", l.holder, "1", syncrep.Refusing, l.set.Master, l.login.refusal)
+		}
 	}
 }

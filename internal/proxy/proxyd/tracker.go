@@ -26,6 +26,7 @@ type tracking struct {
 	engine   *engine.Engine
 	resolver *resolver
 	exposure *exposure
+	dormancy *dormancy
 
 	wanted   chan struct{}
 	asked    chan order
@@ -40,7 +41,7 @@ type tracking struct {
 func newTracking(set *Settings, keys *keys, log *slog.Logger) tracking {
 	ready := make(chan struct{})
 	return tracking{
-		set: set, keys: keys, log: log, resolver: newResolver(set.Map, log), exposure: newExposure(keys, log),
+		set: set, keys: keys, log: log, resolver: newResolver(set.Map, log), exposure: newExposure(keys, log), dormancy: newDormancy(),
 		wanted: make(chan struct{}, 1), asked: make(chan order), settings: make(chan Settings), inspect: make(chan inspection),
 		verdicts: make(chan isolationVerdict, 1), ready: ready, markReady: sync.OnceFunc(func() { close(ready) }),
 	}

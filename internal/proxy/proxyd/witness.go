@@ -23,8 +23,9 @@ const witnessPeriod = 500 * time.Millisecond
 //
 // Rule: SY-17.
 type witness struct {
-	addr netip.AddrPort
-	stop context.CancelFunc
+	addr     netip.AddrPort
+	stop     context.CancelFunc
+	dormancy *dormancy
 
 	mu       sync.Mutex
 	evidence commit.ModeEvidence
@@ -36,7 +37,11 @@ func (l *loop) readsEnd(ctx context.Context, master *engine.Node) time.Duration 
 		l.useWitness(ctx, netip.AddrPort{})
 		return 0
 	}
-	l.useWitness(ctx, master.Addr)
+	addr := master.Addr
+	if l.dormancy.isDormant() && time.Since(l.masterChangedAt) < pollPeriod {
+		addr = netip.AddrPort{} // a new master serves the proxies with clients first
+	}
+	l.useWitness(ctx, addr)
 	w := l.witness
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -53,7 +58,7 @@ func (l *loop) useWitness(ctx context.Context, addr netip.AddrPort) {
 		l.witness.stop()
 	}
 	ctx, stop := context.WithCancel(ctx)
-	l.witness = &witness{addr: addr, stop: stop}
+	l.witness = &witness{addr: addr, stop: stop, dormancy: l.dormancy}
 	if addr.IsValid() {
 		go l.witness.run(ctx, l.keys)
 	}
@@ -101,7 +106,7 @@ func (w *witness) watch(conn net.Conn) {
 func (w *witness) needsPing() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.evidence.NeedsPing(engine.Now())
+	return w.evidence.NeedsPing(engine.Now() - w.dormancy.slack())
 }
 
 func (w *witness) update(change func(*commit.ModeEvidence)) {
