@@ -68,7 +68,7 @@ type (
 	// Request is a SENTINEL, ROLE, PUBLISH or INFO command that the listener has
 	// found and allowed: Command is what the words in Args name, never an alias.
 	// Args[0] may be a new name of it (see Name). Client is the name that the
-	// connection gave itself. NotExecutable are those of ScriptPaths that
+	// connection gave itself, or its host for SENTINEL LEASE with REFUSING. NotExecutable are those of ScriptPaths that
 	// access(2) does not let us execute. MayVote is set for a PUBLISH whose client may
 	// also run SENTINEL IS-MASTER-DOWN-BY-ADDR, as a peer does.
 	Request struct {

@@ -241,6 +241,8 @@ func (c *Core) Step(now Stamp, in Input) []Effect {
 		c.changeAdvisory()
 	case ProxyService:
 		c.noteProxyService(in)
+	case ProxyRejected:
+		c.noteProxyRejected(in)
 	case Acks:
 		c.acksChecked(in)
 	case SecretReloaded:

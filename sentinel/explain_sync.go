@@ -47,7 +47,7 @@ func (c *Core) syncImpairment(m *master) string {
 	case s == nil:
 	case s.State != SyncActive:
 		return "synchronous mode is " + s.Summary()
-	case s.Refusal != "":
+	case c.allProxiesRefuse(m):
 		return "a proxy refuses all commands: " + s.Refusal
 	}
 	return ""
@@ -148,7 +148,7 @@ func (c *Core) findSync(m *master, add addFinding) {
 		add(findingSyncBlocked, &m.instance, "%s", s.Reason)
 	case s.State == SyncBlocked:
 		add(findingSyncBlocked, &m.instance, "proxies accept no writes, because synchronous mode is %s", s.Summary())
-	case s.Refusal != "":
+	case c.allProxiesRefuse(m):
 		add(findingSyncBlocked, &m.instance, "a proxy refuses all commands: %s", s.Refusal)
 	case s.State == SyncActivating:
 		add(findingSyncActivating, &m.instance, "proxies hold commands, because synchronous mode is %s", s.Summary())

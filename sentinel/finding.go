@@ -93,6 +93,8 @@ const (
 	findingProxyError
 	findingUnassigned
 	findingNoMemoryLimit
+	findingProxyRefused
+	findingWritesPaused
 )
 
 // findingKinds are the names of findings, and how much they matter.
@@ -167,6 +169,8 @@ var findingKinds = [...]struct {
 	findingUnmappedReplica:    {"unmapped-replica", LevelWarning},
 	findingStalledDisk:        {"stalled-disk", LevelWarning},
 	findingProxyError:         {"proxy-error", LevelWarning},
+	findingProxyRefused:       {"proxy-refused", LevelWarning},
+	findingWritesPaused:       {"writes-paused", LevelWarning},
 
 	findingSyncBlocked:       {"sync-blocked", LevelWarning},
 	findingSyncActivating:    {"sync-activating", LevelWarning},
@@ -312,6 +316,8 @@ func (c *Core) findings(m *master) (found []finding) {
 	c.findStalledDisks(m, add)
 	c.findLostWrites(m, add)
 	c.findHostProblems(m, add)
+	c.findRefusedProxies(m, add)
+	c.findPausedWrites(m, add)
 	if why := c.heldBy(m); why != "" && m.odown {
 		add(findingHeld, &m.instance, "failover blocked: %s", why)
 	}

@@ -93,6 +93,7 @@ type link struct {
 
 	pause          pauseCheck
 	hellosResumeAt time.Duration // no hello is sent before, because the server was paused (B-412)
+	pausedSince    time.Duration // when the first of the PUBLISH commands was blocked, since one last had a reply; 0 = none was
 	shutdown       shutdownWait
 
 	after time.Duration // downAfter as last computed; 0 = a sharer or its option has changed

@@ -22,6 +22,9 @@ const (
 	// helloSuspension is how long a paused server gets no hello. Not every server reports a pause, so the
 	// next hello is the only test for its end, and each failed test costs a connection.
 	helloSuspension = 10 * time.Second
+	// forgottenPause is how long every PUBLISH must have been blocked for a finding. That takes three
+	// hellos in a row, so two switchovers or backups do not cause it.
+	forgottenPause = 15 * time.Second
 )
 
 // pauseCheck follows one overdue PUBLISH. The zero value is none.
@@ -108,6 +111,9 @@ func (c *Core) replacePausedConnection(l *link) {
 	c.logLine(LevelNotice, fmt.Sprintf("%s responds but blocks PUBLISH, as during CLIENT PAUSE WRITE: reconnecting, and suspending hellos to it for %d s",
 		i.describe(c), helloSuspension/time.Second))
 	discarded := slices.Clone(l.cmd.pending.all())
+	if !c.isPauseCurrent(l) {
+		l.pausedSince = c.now.Mono
+	}
 	l.hellosResumeAt = c.now.Mono + helloSuspension
 	c.renewCommands(l)
 	c.touch(&i.of.node)
@@ -123,4 +129,27 @@ func (c *Core) replacePausedConnection(l *link) {
 			c.pauseWriters(i.of, pending{is: sendFailover, inst: i})
 		}
 	}
+}
+
+// isPauseCurrent reports whether the latest PUBLISH was blocked, and the next one is not overdue.
+func (c *Core) isPauseCurrent(l *link) bool {
+	return l.pausedSince != 0 && c.now.Mono < l.hellosResumeAt+helloSuspension
+}
+
+// hasPausedWrites reports a lasting CLIENT PAUSE on the master, whether or not any client is waiting.
+//
+// Rule: O-151.
+func (c *Core) hasPausedWrites(m *master) bool {
+	l := m.link
+	lastBlockedAt := l.hellosResumeAt - helloSuspension
+	return !m.sdown && c.isPauseCurrent(l) && lastBlockedAt-l.pausedSince >= forgottenPause
+}
+
+func (c *Core) findPausedWrites(m *master, add addFinding) {
+	if !c.hasPausedWrites(m) {
+		return
+	}
+	addr := c.replicaName(m.addr)
+	add(findingWritesPaused, &m.instance, "master %s has blocked writes for more than %s, as during CLIENT PAUSE", addr, Lasting(forgottenPause)).
+		about(addr).advise("If the pause is no longer needed, send CLIENT UNPAUSE to that server")
 }

@@ -201,6 +201,7 @@ func (c *Core) answer(in *Answer) {
 		c.admission.roomFreed = true
 	}
 	if p.is.blockedByPause() && cn.link.dual {
+		cn.link.pausedSince = 0
 		c.touch(cn.link) // cancels the deadline of the pause check
 	}
 	c.watchPublish(cn.link)

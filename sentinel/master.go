@@ -62,9 +62,10 @@ type master struct {
 	openReport    *openReport   // of an outage or a change under way; nil = none
 	leases        *leases       // those under its name; nil = nobody has asked for any
 	proxiedUntil  time.Duration // until when it counts as having proxies (P-29); 0 = no proxy is known
-	told          budget        // for configurations that hellos tell
-	answers       budget        // for answers to hellos of older ones, on channels
-	admitted      budget        // for Sentinels that hellos make known
+	fleet         proxyFleet
+	told          budget // for configurations that hellos tell
+	answers       budget // for answers to hellos of older ones, on channels
+	admitted      budget // for Sentinels that hellos make known
 	lastPromotion promotedConfig
 	view          clientView
 	guide         *guide          // the server it replicates from, as last queried; nil = never (E-81)

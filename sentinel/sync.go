@@ -56,8 +56,6 @@ type syncState struct {
 	asking       bool // its reply is outstanding
 
 	sharedLoginUntil time.Duration // until then, a proxy is taken to use this Sentinel's login
-	refusal          string        // see proxyRefusal
-	refusalUntil     time.Duration
 
 	logged string        // the status that the log has
 	next   time.Duration // when stepSync is due

@@ -18,7 +18,7 @@ import (
 const (
 	// fitnessPeriod is how often the tests are repeated on one connection.
 	fitnessPeriod = 10 * time.Second
-	// proxyReportAge is for how long a proxy's statement holds. It repeats it every second.
+	// proxyReportAge is for how long a proxy's statement holds while it polls. It repeats it as often as it polls, at most every second.
 	proxyReportAge = 3 * time.Second
 	// noClientID is a client ID that no server assigns.
 	noClientID = "9223372036854775807"
@@ -205,15 +205,7 @@ func (c *Core) proxyRefusing(in Request) {
 		c.refuse(in.ID, textNoMaster)
 		return
 	}
-	m.sync.refusal, m.sync.refusalUntil = plain(string(in.Args[6])), c.now.Mono+proxyReportAge
+	c.noteProxyRefusal(m, string(in.Args[2]), in.Client, string(in.Args[6]))
 	c.touch(&m.node)
 	c.reply(in.ID, resp.OK)
-}
-
-// proxyRefusal returns what a proxy has recently reported as the reason why it refuses all commands.
-func (c *Core) proxyRefusal(m *master) string {
-	if c.now.Mono < m.sync.refusalUntil {
-		return m.sync.refusal
-	}
-	return ""
 }

@@ -78,7 +78,7 @@ func faults() []fault {
 		{name: "occupied proxy port", only: generated, at: replica, inject: (*host).occupyProxyPort, code: "proxy-error", says: "in use", step: "in use"},
 		{name: "clients refused at maxclients", only: generated, at: master, inject: (*host).loseConnectionsAtMaxClients, code: "proxy-error", says: "clients", step: "maxclients|proxy's messages", breaksProxies: true},
 		{name: "master at maxclients", only: generated, at: master, inject: (*host).reachMaxClients, code: "proxy-error", says: "clients", step: "maxclients", breaksProxies: true},
-		{name: "paused writes", only: generated, at: master, inject: (*host).pauseWrites, code: "proxy-error", says: "has not replied", step: "CLIENT (UN)?PAUSE", breaksProxies: true},
+		{name: "paused writes", only: generated, at: master, inject: (*host).pauseWrites, code: "writes-paused", says: "has blocked writes", step: "CLIENT (UN)?PAUSE", breaksProxies: true},
 		{name: "hung replica", only: generated, at: replica, inject: (*host).hangServer, code: "replica-down", step: "systemctl kill"},
 		{name: "hung master", only: generated, at: master, inject: (*host).hangServer, code: "replica-down", step: "systemctl kill"},
 		{name: "expired certificate", only: generated, at: replica, inject: (*host).expireCertificate, code: "tls-expiry", says: "expired", step: "--renew"},

@@ -163,6 +163,7 @@ func (s *startup) connect(p *service, table *command.Table, users *acl.Users, ma
 	options.Backend = backend{p.node}
 	options.Table, options.Users, options.Log = table, users, s.log
 	options.Shutdown = p.stop
+	options.RejectedHello = (&rejectedProxies{report: func(in sentinel.ProxyRejected) { p.node.inbox.put(item{input: in}) }}).note
 	options.Proxy = p.proxies.Command
 	p.reports.isCluster = newLookout(p.node, core).hasCluster
 	options.History = func(args [][]byte) resp.Value { return p.reports.command(args, server.Shows) }
@@ -246,7 +247,7 @@ func (b backend) Submit(batch []listener.Request) bool {
 	requests, peer := make([]sentinel.Request, len(batch)), true
 	for i, r := range batch {
 		peer = peer && r.Peer
-		requests[i] = sentinel.Request{ID: sentinel.ReqID(r.ID), Client: r.Client, Command: r.Command, Args: r.Args, MayVote: r.MayVote}
+		requests[i] = sentinel.Request{ID: sentinel.ReqID(r.ID), Client: clientOf(&r), Command: r.Command, Args: r.Args, MayVote: r.MayVote}
 		requests[i].NotExecutable = notExecutable(requests[i].ScriptPaths())
 	}
 	if peer && len(batch) > 0 {

@@ -1,7 +1,10 @@
 // Package plural makes the words of a message agree with a number.
 package plural
 
-import "strconv"
+import (
+	"strconv"
+	"strings"
+)
 
 // Count returns n followed by a noun with a regular plural: "1 replica", "2 replicas".
 func Count(n int, noun string) string {
@@ -14,4 +17,13 @@ func Form(n int, one, other string) string {
 		return one
 	}
 	return other
+}
+
+// Abridge lists the first five items, and counts the others: "a, b, c, d, e and 2 more".
+func Abridge(items []string) string {
+	const shown = 5
+	if len(items) <= shown {
+		return strings.Join(items, ", ")
+	}
+	return strings.Join(items[:shown], ", ") + " and " + strconv.Itoa(len(items)-shown) + " more"
 }

@@ -116,6 +116,9 @@ func helloCommand(c *client, _ *command.Command, args [][]byte) {
 		}
 	}
 	if login != nil && !c.authenticate(login[0], login[1], string(args[0])) {
+		if named && c.s.o.RejectedHello != nil {
+			c.s.o.RejectedHello(c.addr, string(name))
+		}
 		c.say(resp.Err(wrongPassText))
 		return
 	}

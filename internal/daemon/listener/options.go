@@ -19,6 +19,7 @@ type Request struct {
 	Peer    bool             // what Sentinels ask and tell each other, and a failover waits for
 	MayVote bool             // a PUBLISH whose user may also request votes (G-93)
 	Client  string           // the name that the connection gave itself
+	Addr    string           // of the client, as in CLIENT LIST
 	Command *command.Command // of Table; never an alias
 	Args    [][]byte         // as the client wrote them; they do not change until answered
 }
@@ -74,6 +75,9 @@ type Options struct {
 	SaveUsers bool
 	// Shutdown is called, once, for SHUTDOWN. It must not wait for the Server.
 	Shutdown func()
+	// RejectedHello gets the address and the untrusted SETNAME of a HELLO with a wrong password. It
+	// may be nil. Any goroutine calls it, and it must not block.
+	RejectedHello func(addr, clientName string)
 	// CertificateUsers returns the user names in a verified client certificate, for tls-auth-clients-user.
 	// nil disables login by certificate. Any goroutine calls it.
 	CertificateUsers func(*x509.Certificate) []string

@@ -48,7 +48,7 @@ func (c *client) queueForLoop(cmd *command.Command, args [][]byte, size int) {
 
 // toLoop puts a request behind those that will be submitted next.
 func (c *client) toLoop(cmd *command.Command, args [][]byte, f finisher) {
-	c.requests = append(c.requests, Request{Conn: c.id, Client: c.info.name, Command: cmd.Canonical(), Args: kept(args)})
+	c.requests = append(c.requests, Request{Conn: c.id, Client: c.info.name, Addr: c.addr, Command: cmd.Canonical(), Args: kept(args)})
 	c.notes = append(c.notes, note{finish: f})
 }
 

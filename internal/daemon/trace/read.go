@@ -150,6 +150,8 @@ func (d *decoder) input(kind inputKind) sentinel.Input {
 		return read[sentinel.Certificate](d)
 	case kindProxyService:
 		return read[sentinel.ProxyService](d)
+	case kindProxyRejected:
+		return read[sentinel.ProxyRejected](d)
 	case kindAcks:
 		return read[sentinel.Acks](d)
 	case kindSecretReloaded:

@@ -44,6 +44,7 @@ var everyInput = []sentinel.Input{
 	sentinel.Access{LoginRequired: true},
 	sentinel.Certificate{NotBefore: 1, NotAfter: 2},
 	sentinel.ProxyService{ID: "app", Name: "mm", Port: 6380, Cause: "full", Step: "wait"},
+	sentinel.ProxyRejected{Name: "mm", Host: "10.5.0.1"},
 	sentinel.Acks{Link: 1, Unacknowledged: true, Silence: 2, Unavailable: true},
 	sentinel.LinkDown{Link: 2, Reason: "Too many open files", Ours: true},
 	sentinel.Answer{Tag: 1<<63 + 5, Value: resp.Str("PONG\x00\xff")},

@@ -51,6 +51,7 @@ const (
 	kindVoterRequest // a Request with MayVote
 	kindProxyService
 	kindStateUnwritable
+	kindProxyRejected
 )
 
 // actionKind is the type of an action. Numbers are part of the format.
@@ -217,6 +218,8 @@ func (e *encoder) rare(in sentinel.Input) {
 		e.put(&in)
 	case sentinel.ProxyService:
 		e.put(&in)
+	case sentinel.ProxyRejected:
+		e.put(&in)
 	case sentinel.Acks:
 		e.put(&in)
 	default:
@@ -273,6 +276,8 @@ func kindOf(in sentinel.Input) inputKind {
 		return kindCertificate
 	case sentinel.ProxyService:
 		return kindProxyService
+	case sentinel.ProxyRejected:
+		return kindProxyRejected
 	case sentinel.StateUnwritable:
 		return kindStateUnwritable
 	case sentinel.Acks:
