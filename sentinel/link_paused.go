@@ -19,6 +19,8 @@ const (
 	// publishTimeout is when a PUBLISH is overdue. With the grace time after the probe, it leaves more
 	// than half of preparationTime for a new connection.
 	publishTimeout = 150 * time.Millisecond
+	// unprobedTimeout replaces it without a Pub/Sub connection, where the new command connection is the probe.
+	unprobedTimeout = 2 * time.Second
 	// helloSuspension is how long a paused server gets no hello. Not every server reports a pause, so the
 	// next hello is the only test for its end, and each failed test costs a connection.
 	helloSuspension = 10 * time.Second
@@ -37,10 +39,15 @@ type pauseCheck struct {
 
 func (k sendKind) blockedByPause() bool { return k == sendHello || k == sendBarrierTest }
 
+// watchesPause includes a cluster's masters, most of which have no Pub/Sub connection (CL-8).
+func (l *link) watchesPause() bool {
+	return l.dual || len(l.users) > 0 && l.users[0].kind == kindMaster
+}
+
 // pendingPublish returns the PUBLISH that the server must reply to next, or nil.
 func (l *link) pendingPublish() *pending {
 	queue := l.cmd.pending.all()
-	if !l.dual || len(queue) == 0 || !queue[0].is.blockedByPause() {
+	if len(queue) == 0 || !queue[0].is.blockedByPause() || !l.watchesPause() {
 		return nil
 	}
 	return &queue[0]
@@ -62,6 +69,9 @@ func (l *link) hasProbed(publish *pending) bool {
 // pauseCheckDue is when checkPause has work to do.
 func (l *link) pauseCheckDue() time.Duration {
 	publish := l.pendingPublish()
+	if publish != nil && !l.dual {
+		return max(publish.at, l.pause.postponedAt) + min(unprobedTimeout, l.downAfter()/4) + l.rtt
+	}
 	if publish == nil || l.pub.state != connUp {
 		return farAway
 	}
@@ -83,13 +93,17 @@ func (c *Core) checkPause(l *link) {
 		return
 	}
 	publish := l.pendingPublish()
-	if l.hasProbed(publish) {
+	if l.dual && l.hasProbed(publish) {
 		c.replacePausedConnection(l)
 		return
 	}
 	// A hello waits for this Sentinel's disk, so the server may not have received it yet.
 	if c.seq > c.durableSeq {
 		l.pause = pauseCheck{postponedAt: c.now.Mono}
+		return
+	}
+	if !l.dual {
+		c.replacePausedConnection(l)
 		return
 	}
 	l.pause = pauseCheck{publish: publish.tag, probedOn: l.pub.id}
@@ -108,8 +122,12 @@ func (c *Core) pauseProbeReply(l *link) {
 // behind the PUBLISH, and repeats those that an operator is waiting for.
 func (c *Core) replacePausedConnection(l *link) {
 	i := l.users[0]
-	c.logLine(LevelNotice, fmt.Sprintf("%s responds but blocks PUBLISH, as during CLIENT PAUSE WRITE: reconnecting, and suspending hellos to it for %d s",
-		i.describe(c), helloSuspension/time.Second))
+	symptom := "responds but blocks PUBLISH"
+	if !l.dual {
+		symptom = "has not replied to PUBLISH"
+	}
+	c.logLine(LevelNotice, fmt.Sprintf("%s %s, as during CLIENT PAUSE WRITE: reconnecting, and suspending hellos to it for %d s",
+		i.describe(c), symptom, helloSuspension/time.Second))
 	discarded := slices.Clone(l.cmd.pending.all())
 	if !c.isPauseCurrent(l) {
 		l.pausedSince = c.now.Mono

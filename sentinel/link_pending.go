@@ -200,7 +200,7 @@ func (c *Core) answer(in *Answer) {
 	if p.first && cn.pending.elections == quorum.MaxUnansweredElections-1 {
 		c.admission.roomFreed = true
 	}
-	if p.is.blockedByPause() && cn.link.dual {
+	if p.is.blockedByPause() && cn.link.watchesPause() {
 		cn.link.pausedSince = 0
 		c.touch(cn.link) // cancels the deadline of the pause check
 	}
