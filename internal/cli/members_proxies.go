@@ -186,3 +186,29 @@ func proxiesTable(endpoints []proxyEndpoint) *table {
 	}
 	return t
 }
+
+// shownStandalone is how many endpoints of standalone proxies status lists without --all.
+const shownStandalone = 10
+
+// abridgeProxies keeps the table short for a fleet, of which it shows only the first unhealthy
+// endpoints. note counts the others, and is "" if there are none.
+func abridgeProxies(all []proxyEndpoint) (shown []proxyEndpoint, note string) {
+	var unhealthy []proxyEndpoint
+	healthy := 0
+	for _, e := range all {
+		switch condition, _ := e.condition(); {
+		case !e.Standalone:
+			shown = append(shown, e)
+		case condition == fine:
+			healthy++
+		default:
+			unhealthy = append(unhealthy, e)
+		}
+	}
+	if healthy+len(unhealthy) <= shownStandalone {
+		return all, ""
+	}
+	listed := min(len(unhealthy), shownStandalone)
+	note = fmt.Sprintf("endpoints of standalone proxies not shown: %d healthy, %d unhealthy; --all lists them", healthy, len(unhealthy)-listed)
+	return append(shown, unhealthy[:listed]...), note
+}

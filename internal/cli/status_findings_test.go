@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -136,4 +137,34 @@ func TestWatchLeadsWithTheDiagnosis(t *testing.T) {
 	frame := v.frame(24)
 	require.Regexp(t, `(?s)^\x1b\[Hx m: writes have stopped.*! m: a cause.*A step.*shows the rest.*masters ready.*\n.{0,9}! m  `, frame)
 	require.Equal(t, 23, strings.Count(frame, "\n"))
+}
+
+// Rule: O-114, O-132.
+func TestStatusStaysShortForAFleet(t *testing.T) {
+	g := newReadyGroup(t)
+	g.Reply("sentinel findings", resp.List())
+	g.Reply("sentinel replicas m", resp.List())
+	g.Reply("sentinel proxy", resp.List())
+	connect := func(failing int) {
+		var clients strings.Builder
+		for k := range 300 {
+			fmt.Fprintf(&clients, "addr=10.5.%d.1:1 idle=5 name=gosentinel-proxy,id:%d,master:m,listen:127.0.0.1:21000", k, k)
+			if k < failing {
+				fmt.Fprint(&clients, ",master-error:timeout", k)
+			}
+			clients.WriteString("\n")
+		}
+		g.Reply("client list type pubsub", resp.Str(clients.String()))
+	}
+	connect(1)
+	out, _ := g.run(t, 0, "status m")
+	require.Contains(t, out, "the proxy on 127.0.0.1:21000 of host 10.5.0.1 refuses commands")
+	require.Contains(t, out, "299 healthy, 0 unhealthy")
+	require.NotContains(t, out, "writes have stopped")
+	connect(200)
+	out, _ = g.run(t, 0, "status m")
+	require.Contains(t, out, "and 195 more refuse commands")
+	require.Less(t, strings.Count(out, "\n"), 35, out)
+	out, _ = g.run(t, 0, "status m --all")
+	require.Equal(t, 300, strings.Count(out, "read-write"))
 }

@@ -44,6 +44,9 @@ func proxyName(proxy Fields, at *Sentinel) string {
 	if proxy["listen"] == "" {
 		return "the proxy " + proxy["id"] + " of " + at.Address
 	}
+	if host := proxy["host"]; host != "" && !strings.Contains(proxy["listen"], host) {
+		return "the proxy on " + proxy["listen"] + " of host " + host // local proxies have the same address on every host
+	}
 	return "the proxy on " + proxy["listen"]
 }
 
