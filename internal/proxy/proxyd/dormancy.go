@@ -161,7 +161,8 @@ func (l *loop) hasCurrentRoute() bool {
 }
 
 // checkMaster advances both tests of the master. Each costs the master a TLS handshake, so a dormant
-// proxy starts them rarely, and at a random time, unless it is following a failure.
+// proxy starts them rarely, and at a random time. It repeats only a refused login sooner: after a timeout,
+// hundreds of retries would keep an overloaded master from recovering.
 func (l *loop) checkMaster(ctx context.Context) {
 	isDue := !l.dormancy.isDormant()
 	if time.Now().After(l.checkAt) {
@@ -171,7 +172,7 @@ func (l *loop) checkMaster(ctx context.Context) {
 	if isDue || l.login.running || l.login.refusal != "" {
 		l.checkLogin(ctx)
 	}
-	if isDue || l.probe.running != nil || l.probe.failures > 0 {
+	if isDue || l.probe.running != nil {
 		l.probeMaster(ctx)
 	}
 }
