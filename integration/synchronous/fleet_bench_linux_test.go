@@ -36,7 +36,13 @@ func write(b *testing.B, clients []*testbed.Client, pause time.Duration) (count 
 	var running sync.WaitGroup
 	var isOver atomic.Bool
 	count = new(atomic.Int64)
+	for _, c := range clients { // one at a time, so that the proxies' TLS handshakes do not time out on a small machine
+		c.Timeout = patience
+		_, err := c.Do("SET", "first", "value")
+		require.NoError(b, err)
+	}
 	for k, c := range clients {
+		time.Sleep(25 * time.Millisecond)
 		running.Go(func() {
 			for ; !isOver.Load(); time.Sleep(pause) {
 				if _, err := c.Do("SET", strconv.Itoa(k), "value"); err != nil {
@@ -68,6 +74,7 @@ func BenchmarkIdleFleet(b *testing.B) {
 				if p := f.addProxyAt(fmt.Sprint(f.Bed.IP(10+k/2), ":", ports[k%2]), f.password()); k < busy {
 					clients = append(clients, f.connect(p))
 				}
+				time.Sleep(100 * time.Millisecond) // their TLS handshakes share this machine with the servers
 			}
 			_, stop := write(b, clients, time.Second)
 			defer stop()

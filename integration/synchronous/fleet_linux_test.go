@@ -140,6 +140,7 @@ func TestOutdatedProxyIsOnlyAWarning(t *testing.T) {
 	do(t, f.connect(outdated), "SET", "key", "1")
 	for _, h := range f.Hosts {
 		h.Write("local-proxy.pass", "rotated\n")
+		h.Admin("ACL", "SETUSER", "local-proxy", "resetpass", ">rotated")
 	}
 	requireWarning("the master refuses the proxy on host 127.")
 
