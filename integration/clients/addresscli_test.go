@@ -22,9 +22,6 @@ type cli struct {
 func (w atWork) begun(number *int) (*cli, error) {
 	*number++
 	argv := []string{"sh", "-c", `exec redis-cli --csv --no-auth-warning "$@" 2>&1`, "sh", "-u", w.url()}
-	if w.caFile != "" {
-		argv = append(argv, "--cacert", w.caFile)
-	}
 	p, err := w.bed.Worker(fmt.Sprint(w.name, "-", *number), argv...)
 	if err != nil {
 		return nil, err

@@ -73,7 +73,7 @@ func (e endpoint) goRedis() (*redis.Client, error) {
 	if e.proxy == "" {
 		return redis.NewFailoverClient(&redis.FailoverOptions{MasterName: masterName, SentinelAddrs: e.sentinels}), nil
 	}
-	return redis.NewClient(&redis.Options{Addr: e.proxy, Username: e.user, Password: e.password, TLSConfig: e.tls()}), nil
+	return redis.NewClient(&redis.Options{Addr: e.proxy, Username: e.user, Password: e.password}), nil
 }
 
 func goRedisJobs(w atWork) {
@@ -153,7 +153,7 @@ func rueidisJobs(w atWork) {
 			return rueidis.NewClient(rueidis.ClientOption{InitAddress: w.sentinels, Sentinel: rueidis.SentinelOption{MasterSet: masterName}})
 		}
 		return rueidis.NewClient(rueidis.ClientOption{
-			InitAddress: []string{w.proxy}, Username: w.user, Password: w.password, TLSConfig: w.tls(), DisableCache: w.alone,
+			InitAddress: []string{w.proxy}, Username: w.user, Password: w.password, DisableCache: w.alone,
 		})
 	}
 	script := rueidis.NewLuaScript(increase)

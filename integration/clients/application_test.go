@@ -254,9 +254,6 @@ func (did *tally) recordResult(job string, n int) {
 		tooHigh = false
 	}
 	text := fmt.Sprintf("%d follows %d", n, did.last)
-	if job == "pop" && n == did.last+2 && len(did.lost) == 0 {
-		text = "one element, " + text
-	}
 	if step > 0 && tooLow {
 		did.lost = append(did.lost, text)
 	}

@@ -15,7 +15,7 @@ var asynqFramework = framework{name: "asynq", run: runAsynq, streams: []string{"
 func runAsynq(e endpoint, idleFile string) func(context.Context, func(string)) {
 	var redis asynq.RedisConnOpt = asynq.RedisFailoverClientOpt{MasterName: masterName, SentinelAddrs: e.sentinels, DB: e.database}
 	if e.proxy != "" {
-		redis = asynq.RedisClientOpt{Addr: e.proxy, Username: e.user, Password: e.password, TLSConfig: e.tls(), DB: e.database}
+		redis = asynq.RedisClientOpt{Addr: e.proxy, Username: e.user, Password: e.password, DB: e.database}
 	}
 	return func(ctx context.Context, say func(string)) {
 		finish := asynq.HandlerFunc(func(_ context.Context, task *asynq.Task) error {

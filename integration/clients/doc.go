@@ -13,7 +13,7 @@
 //
 // In TestTable, a self-managed group serves three paths together, and `apply` delivers a group and a cluster
 // from `init` to hosts with systemd. Applications reach those two as the production guide says: at
-// clients/local-url, through HAProxy with the generated clients/haproxy.cfg. The gate runs a sample with each
+// clients/app-url, through a local proxy with the generated clients/proxy-NAME.conf. The gate runs a sample with each
 // path, and each event except the power cut. CI runs only Sidekiq, through the proxy.
 //
 //	make applications                                              # Redis 7.0, Redis 8 and Valkey 9

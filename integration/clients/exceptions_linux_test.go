@@ -19,9 +19,8 @@ type exception struct {
 var (
 	direct = []path{sentinelPort, externalPort}
 	// On initProxy, an exception applies only to the events that close connections.
-	closing       = []path{sentinelPort, externalPort, initProxy}
-	behindHAProxy = []path{initProxy}
-	planned       = []event{failback, switchover, failoverFrom, applyRestart}
+	closing = []path{sentinelPort, externalPort, initProxy}
+	planned = []event{failback, switchover, failoverFrom, applyRestart}
 )
 
 var exceptions = []exception{
@@ -45,12 +44,6 @@ var exceptions = []exception{
 	{"rueidis|valkey-go", direct, []event{hang}, stuck, "^(pop|wait) ", "Redis 7.0, hang: pop and wait do not resume"},
 	{"go-redis", direct, []event{hang}, stuck, "^listen ", "Redis 7.0, hang: listen does not resume"},
 	{"redis-rb", direct, []event{hang}, stuck, "^(pop|listen) ", "Redis 7.0, hang: pop and listen do not resume"},
-	// A master that survives keeps the connections of the lost host's proxy for some seconds. Each pop that is
-	// blocked on one takes an element. With any host, a pop's reply can also be in flight.
-	{".*", behindHAProxy, []event{powerCut}, lost, "^pop: one element", "Redis 7.0, a replica's host: 7 of 9 libraries lost one"},
-	{"Celery|RQ|Sidekiq", behindHAProxy, []event{powerCut}, lost, "", "the same run: 1, 1 and 3 jobs were lost"},
-	// PUBSUB NUMSUB still counts the subscriptions on those connections, so socket.io expects too many responses.
-	{"socket.io-.*", behindHAProxy, []event{powerCut}, stuck, "^fetchSockets ", "the same run: only 1 responses received out of 2"},
 }
 
 func isExcused(application string, p path, e event, s symptom, detail string) bool {

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -105,16 +104,12 @@ func startFrameworks(t *testing.T, bed *testbed.Bed, proxy string, frameworks ..
 // start runs the framework under a name that is unique in the bed.
 func (f framework) start(t *testing.T, bed *testbed.Bed, name string, e endpoint) *workload {
 	t.Helper()
-	if e.balanced {
-		// BullMQ's getWorkers sees only the clients of one proxy.
-		f.streams = slices.DeleteFunc(slices.Clone(f.streams), func(stream string) bool { return stream == "getWorkers" })
-	}
 	w := &workload{framework: f, idleFile: filepath.Join(bed.Dir, name+".idle"), started: position{}, done: map[operation]int{}, failed: map[operation]bool{}}
 	if f.run != nil {
 		w.runWithin(t, bed, name, f.run(e, w.idleFile))
 	}
 	for i, command := range f.commands {
-		w.runProgram(t, bed, fmt.Sprint(name, "-", i+1), slices.Concat(e.env(), []string{"IDLE=" + w.idleFile, "STREAMS=" + strings.Join(f.streams, ",")}, f.env, command))
+		w.runProgram(t, bed, fmt.Sprint(name, "-", i+1), slices.Concat(e.env(), []string{"IDLE=" + w.idleFile}, f.env, command))
 	}
 	return w
 }

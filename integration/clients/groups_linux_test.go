@@ -217,7 +217,7 @@ func (g *selfManaged) restartAll() {
 
 func (g *selfManaged) signal(host int, s syscall.Signal) { g.Redis[host].Signal(s) }
 
-// managed is a group from init, which apply has delivered to hosts with systemd, and HAProxy in front of it.
+// managed is a group from init, which apply has delivered to hosts with systemd, and a local proxy.
 type managed struct {
 	*systemd.Site
 	t   *testing.T
@@ -226,13 +226,12 @@ type managed struct {
 }
 
 func startManaged(t *testing.T, bed *testbed.Bed, options, settings string) *managed {
-	haproxy := program(t, "haproxy")
 	g := &managed{Site: systemd.New(t, bed, 3), t: t, dir: filepath.Join(bed.Dir, masterName)}
 	g.Run(fmt.Sprintf("gosentinel init mymaster %s %s %s --valkey=%t %s", g.Hosts[0].IP, g.Hosts[1].IP, g.Hosts[2].IP, bed.Programs.Release.Is("valkey"), options),
 		"echo "+settings+" >>mymaster/server.conf", "gosentinel apply mymaster")
 
-	// The applications run on the administrator's machine, so HAProxy does too.
-	start(t, bed, "haproxy", haproxy, "-db", "-f", filepath.Join(g.dir, "clients/haproxy.cfg"))
+	// The applications run on the administrator's machine, so their proxy does too.
+	start(t, bed, "local-proxy", bed.Programs.Ours, "proxy", filepath.Join(g.dir, "clients/proxy-mymaster.conf"))
 	fixture.Until(t, patience, func() error {
 		c, err := g.endpoint(initProxy, "").dial()
 		if err != nil {
@@ -245,10 +244,10 @@ func startManaged(t *testing.T, bed *testbed.Bed, options, settings string) *man
 
 // endpoint returns what init has written for applications.
 func (g *managed) endpoint(path, string) endpoint {
-	text := must(os.ReadFile(filepath.Join(g.dir, "clients/local-url")))
+	text := must(os.ReadFile(filepath.Join(g.dir, "clients/app-url")))
 	u := must(url.Parse(strings.TrimSpace(string(text))))
 	password, _ := u.User.Password()
-	return endpoint{proxy: u.Host, balanced: true, user: u.User.Username(), password: password, caFile: filepath.Join(g.dir, "clients/ca.crt")}
+	return endpoint{proxy: u.Host, user: u.User.Username(), password: password}
 }
 
 // sentinelCommand returns a command line for the administrator's machine.

@@ -8,8 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// cutEachHost cuts the power of the master's host, of a replica's, and of the remaining one. HAProxy
-// leaves a connection on its host, so every connection that lasts loses its host at least once.
+// cutEachHost cuts the power of the master's host, of a replica's, and of the remaining one.
 func (tb *table) cutEachHost() {
 	remaining := []int{0, 1, 2}
 	for round := 1; len(remaining) > 0; round++ {

@@ -15,7 +15,7 @@ func valkeyJobs(w atWork) {
 			return valkey.NewClient(valkey.ClientOption{InitAddress: w.sentinels, Sentinel: valkey.SentinelOption{MasterSet: masterName}})
 		}
 		return valkey.NewClient(valkey.ClientOption{
-			InitAddress: []string{w.proxy}, Username: w.user, Password: w.password, TLSConfig: w.tls(), DisableCache: w.alone,
+			InitAddress: []string{w.proxy}, Username: w.user, Password: w.password, DisableCache: w.alone,
 		})
 	}
 	script := valkey.NewLuaScript(increase)

@@ -89,7 +89,7 @@ function connect(): Redis
     $redis = new Redis();
     if (getenv('URL')) {
         $url = parse_url(getenv('URL'));
-        $redis->connect(($url['scheme'] === 'rediss' ? 'tls://' : '') . $url['host'], $url['port']);
+        $redis->connect($url['host'], $url['port']);
         if (isset($url['user'])) {
             $redis->auth([$url['user'], $url['pass']]);
         }

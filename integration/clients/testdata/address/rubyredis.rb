@@ -1,7 +1,6 @@
 # Runs the jobs of application_test.go with redis-rb, each in its own thread.
 
 require "digest"
-require "openssl"
 require "redis"
 require_relative "../endpoint"
 
@@ -65,7 +64,7 @@ JOBS.map do |job, turn|
       last = Integer(turn.call(redis, last))
       say("#{job} ok #{last}")
       sleep 0.4 unless job == :pop
-    rescue Redis::BaseError, SystemCallError, OpenSSL::SSL::SSLError => e # redis-rb 4.8 does not wrap the last two
+    rescue Redis::BaseError, SystemCallError => e # redis-rb 4.8 does not wrap the latter
       say("#{job} error #{e.class}: #{e.message}")
       sleep 0.4
     end

@@ -1,5 +1,4 @@
 // Runs BullMQ producers and workers. $PREFIX, if set, is BullMQ's key prefix.
-// The stream getWorkers runs only if $STREAMS lists it.
 const assert = require("node:assert");
 const { setTimeout: pause } = require("node:timers/promises");
 const { FlowProducer, Queue, QueueEvents, Worker } = require("bullmq");
@@ -42,7 +41,6 @@ async function main() {
     const children = [n, 2 * n].map((n) => ({ name: "child", queueName: "children", data: { n } }));
     return flows.add({ name: "parent", queueName: "parents", data: { n }, children });
   });
-  if (!process.env.STREAMS.split(",").includes("getWorkers")) return;
   await until(async () => (await queue.getWorkers()).length > 0);
   repeat("getWorkers", 800, async (n) => {
     assert.equal((await queue.getWorkers()).length, 1);

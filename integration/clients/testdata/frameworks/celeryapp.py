@@ -16,10 +16,7 @@ from celery.exceptions import Reject
 # redis-py 4.3 deadlocks if it finalizes a lost subscription while it holds its pool's lock.
 gc.disable()
 
-url = os.environ["URL"]
-if url.startswith("rediss:"):
-    url += ("/0" if os.environ["DB"] == "0" else "") + "?ssl_cert_reqs=required"
-url = url or ";".join(f"sentinel://{address}/{os.environ['DB']}" for address in os.environ["SENTINELS"].split(","))
+url = os.environ["URL"] or ";".join(f"sentinel://{address}/{os.environ['DB']}" for address in os.environ["SENTINELS"].split(","))
 app = Celery("celeryapp", broker=url, backend=url)
 if not os.environ["URL"]:
     app.conf.broker_transport_options = app.conf.result_backend_transport_options = {"master_name": "mymaster"}
