@@ -1,12 +1,10 @@
 package availability
 
 import (
-	"bytes"
 	"flag"
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -77,7 +75,7 @@ func TestPauses(t *testing.T) {
 			var target []string
 			switch name {
 			case "gosentinel":
-				target = []string{c.startHAProxy()}
+				target = []string{c.StartLocalProxy().URL.String()}
 			case "valkey":
 				target = c.sentinelTarget(0)
 			default:
@@ -95,22 +93,6 @@ func TestPauses(t *testing.T) {
 			}
 		})
 	}
-}
-
-// startHAProxy runs the file from init with this site's addresses, and returns the application's URL.
-func (c *contender) startHAProxy() string {
-	clients := &site.Host{Dir: filepath.Join(c.Hosts[0].Dir, "../clients")}
-	config, err := os.ReadFile(clients.Path("haproxy.cfg"))
-	require.NoError(c.t, err)
-	for _, h := range c.Hosts {
-		config = bytes.ReplaceAll(config, []byte(filepath.Base(h.Dir)), []byte(h.IP))
-	}
-	require.NoError(c.t, os.WriteFile(clients.Path("haproxy.cfg"), config, 0o600))
-	_, err = c.Bed.Program("haproxy", "haproxy", "-db", "-f", clients.Path("haproxy.cfg"))
-	require.NoError(c.t, err)
-	url, err := os.ReadFile(clients.Path("local-url"))
-	require.NoError(c.t, err)
-	return string(url)
 }
 
 func (c *contender) sentinelTarget(timeout time.Duration) []string {

@@ -3,7 +3,6 @@
 Usage: writer.py KEY URL
        writer.py KEY MASTER HOST_DIR TIMEOUT SENTINEL...
 
-It uses three clients in turn. HAProxy connects each to another host, so the loss of any host delays the writer.
 All options have their defaults, except for the credentials and a TIMEOUT other than 0.
 """
 
@@ -14,21 +13,20 @@ import time
 import redis
 from redis.sentinel import Sentinel
 
-HOSTS = 3
 key, *target = sys.argv[1:]
 if len(target) == 1:
-    clients = [redis.from_url(target[0]) for _ in range(HOSTS)]
+    client = redis.from_url(target[0])
 else:
     name, host_dir, timeout, *addresses = target
     options = {"ssl": True, "ssl_certfile": host_dir + "/tls.crt", "ssl_keyfile": host_dir + "/tls.key", "socket_timeout": float(timeout) or None}
     sentinels = Sentinel([(host, int(port)) for host, port in (a.split(":") for a in addresses)], sentinel_kwargs=options)
     password = open(host_dir + "/app.pass").read().strip()
-    clients = [sentinels.master_for(name, username="app", password=password, **options) for _ in range(HOSTS)]
+    client = sentinels.master_for(name, username="app", password=password, **options)
 
 for n in itertools.count(1):
     time.sleep(0.02)
     try:
-        clients[n % HOSTS].sadd(key, n)
+        client.sadd(key, n)
     except redis.RedisError:
         continue
     print(n, time.time(), flush=True)

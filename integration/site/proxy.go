@@ -1,0 +1,61 @@
+package site
+
+import (
+	"net/url"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/testkit/testbed"
+)
+
+// LocalProxy is the proxy of an application host.
+type LocalProxy struct {
+	URL *url.URL // from clients/app-url
+}
+
+// StartLocalProxy runs the file from init on the test's own host, and waits until it accepts writes.
+func (s *Site) StartLocalProxy() LocalProxy {
+	const file = "proxy-" + Name + ".conf"
+	clients := &Host{site: s, Dir: filepath.Join(s.Hosts[0].Dir, "../clients")}
+	generated, err := url.Parse(strings.TrimSpace(clients.Read("app-url")))
+	require.NoError(s.t, err)
+	p := LocalProxy{URL: new(*generated)}
+	p.URL.Host = "127.0.0.1:" + strconv.Itoa(s.Bed.Port()) // parallel tests would share the generated port
+	addresses := []string{generated.Host, p.URL.Host}
+	for _, h := range append([]*Host{s.Witness}, s.Hosts...) {
+		if h != nil {
+			addresses = append(addresses, filepath.Base(h.Dir), h.IP)
+		}
+	}
+	clients.relocate(strings.NewReplacer(addresses...), file)
+	_, err = s.Bed.Program("local-proxy", s.Bed.Programs.Ours, "proxy", clients.Path(file))
+	require.NoError(s.t, err)
+	s.Await(func() error {
+		c, err := p.Connect()
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		_, err = c.Do("DEL", "healthy")
+		return err
+	})
+	return p
+}
+
+// Connect connects as an application does.
+func (p LocalProxy) Connect() (*testbed.Client, error) {
+	c, err := testbed.DialTimeout(p.URL.Host, "", Patience)
+	if err != nil {
+		return nil, err
+	}
+	password, _ := p.URL.User.Password()
+	err = c.Login(p.URL.User.Username(), password)
+	if err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
