@@ -26,8 +26,9 @@
 // must resume within a minute, and while a hung master is still stopped.
 //
 // The event power-cut stops each host in turn, without a packet or an ICMP error. One connection of each library
-// stays idle until its others work again. All work must resume while the host is off. Work may be repeated, but only
-// a cluster may lose any. The test prints each library's pauses, which include up to 0.6 s between its calls.
+// stays idle until its others work again. All work must resume while the host is off. A replica's host must close no
+// connection, and lose or repeat no work. With a master's host, work may be repeated, but only a cluster may lose
+// any. The test prints each library's pauses, which include up to 0.6 s between its calls.
 //
 // An entry in `exceptions_linux_test.go` excuses one symptom, and quotes the run that showed it. Except for
 // the power cut, that is a `-peer` run. There, `SENTINEL FAILOVER` stands for every planned master change,

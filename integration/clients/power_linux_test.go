@@ -39,18 +39,22 @@ func (tb *table) cutHost(name string, host, master int) {
 	for _, c := range tb.cells {
 		c.subject.endEvent(t)
 	}
+	e := powerCut
+	if host != master && !tb.isSharded {
+		e = replicaPowerCut
+	}
 	allows := func(p path) allowed {
-		may := powerCut.allows(p, 0)
+		may := e.allows(p, 0)
 		may.lost = tb.isSharded // a cluster replicates asynchronously
 		return may
 	}
 	// The idle connections stay idle until all others work again.
-	tb.await(tb.cells, powerCut, allows)
+	tb.await(tb.cells, e, allows)
 	tb.eachLibrary(func(_ *cell, a *application) { a.endIdling(t) })
-	tb.await(tb.cells, powerCut, allows)
+	tb.await(tb.cells, e, allows)
 	tb.eachLibrary(func(c *cell, a *application) { t.Logf("%s paused %s: %s", name, c.name, a.pauses()) })
 	for _, c := range tb.cells {
-		tb.judge(name, powerCut, c)
+		tb.judge(name, e, c)
 	}
 	g.restorePower()
 	tb.awaitReturn(powerReturns)

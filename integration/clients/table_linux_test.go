@@ -41,16 +41,17 @@ func (p path) isDirect() bool { return p == sentinelPort || p == externalPort }
 type event string
 
 const (
-	failback       event = "failback"
-	switchover     event = "switchover"
-	failoverFrom   event = "failover-from"
-	replicaRestart event = "replica-restart"
-	applyRestart   event = "apply-restart"
-	crash          event = "crash"
-	hang           event = "hang"
-	hangEnds       event = "hang-ends" // the second half of hang
-	powerCut       event = "power-cut"
-	powerReturns   event = "power-returns" // the second half of powerCut
+	failback        event = "failback"
+	switchover      event = "switchover"
+	failoverFrom    event = "failover-from"
+	replicaRestart  event = "replica-restart"
+	applyRestart    event = "apply-restart"
+	crash           event = "crash"
+	hang            event = "hang"
+	hangEnds        event = "hang-ends" // the second half of hang
+	powerCut        event = "power-cut"
+	replicaPowerCut event = "replica-power-cut" // a round of powerCut whose host has no master
+	powerReturns    event = "power-returns"     // the second half of powerCut
 )
 
 // events begin with the failback, because it never undoes a planned switchover.
@@ -87,6 +88,9 @@ func (e event) allows(p path, pause time.Duration) allowed {
 		may := afterFault
 		may.oneError = e == crash && p == asyncProxy
 		return may
+	}
+	if e == replicaPowerCut {
+		return allowed{} // like a direct client, an application notices nothing
 	}
 	if e == powerCut {
 		// Some libraries send a request again when its connection closes before the reply.
