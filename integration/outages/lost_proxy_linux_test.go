@@ -1,39 +1,40 @@
 package outages
 
 import (
-	"fmt"
+	"errors"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/integration/fixture"
 	"gosentinel/integration/site"
+	"gosentinel/internal/testkit/testbed"
 )
 
-// A pop that stays blocked on the master after its proxy's host is lost would take the next element.
+// A worker behind a local proxy keeps its connection and its blocked pop when a replica's host is lost.
 //
-// Rule: M-68.
-func TestMasterDropsThePopsOfALostProxy(t *testing.T) {
+// Rule: M-67.
+func TestBlockedPopOutlastsTheHostOfAReplica(t *testing.T) {
 	g := startWatched(t, site.Hardware{})
-	awaitPop := func(want bool) {
-		// With the servers' default tcp-keepalive, the pop would stay for ten minutes.
-		fixture.Until(t, site.Patience, func() error {
-			if strings.Contains(g.master.Admin("CLIENT", "LIST").Str, "cmd=blpop") != want {
-				return fmt.Errorf("the master has a blocked pop: %v", !want)
-			}
-			return nil
-		})
-	}
-	worker, err := g.replicas[1].Connect()
+	proxy := g.StartLocalProxy()
+	producer, err := proxy.Connect()
+	require.NoError(t, err)
+	defer producer.Close()
+	worker, err := proxy.Connect()
 	require.NoError(t, err)
 	defer worker.Close()
 	require.NoError(t, worker.Send("BLPOP", "jobs", "0"))
-	awaitPop(true)
+	g.Await(func() error {
+		if !strings.Contains(g.master.Admin("CLIENT", "LIST").Str, "cmd=blpop") {
+			return errors.New("the master has no blocked pop")
+		}
+		return nil
+	})
 
 	g.PowerOff(g.replicas[1])
-	awaitPop(false)
-	_, err = g.master.Do(g.master.ProxyAddr, "app", "RPUSH", "jobs", "job")
+	_, err = producer.Do("RPUSH", "jobs", "job")
 	require.NoError(t, err)
-	require.EqualValues(t, 1, g.master.Admin("LLEN", "jobs").Int)
+	popped, err := worker.Receive()
+	require.NoError(t, err)
+	require.Equal(t, []string{"jobs", "job"}, testbed.Texts(popped))
 }
