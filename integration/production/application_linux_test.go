@@ -78,6 +78,11 @@ func TestLocalProxyThroughRoutineChanges(t *testing.T) {
 	require.Regexp(t, "(?s)WRONGPASS.*Nothing was installed", refused("gosentinel install-proxy proxy-mymaster.conf --timeout 2s"))
 	require.Equal(t, read(t, s.bed.Dir+"/mymaster/clients/proxy-mymaster.conf"), h.run("cat /etc/gosentinel/proxy-mymaster.conf"))
 
+	// Only root may use this port. The next start of the service must not get a file that has failed.
+	h.Write("var/tmp/proxy-mymaster.conf", read(t, s.bed.Dir+"/mymaster/clients/proxy-mymaster.conf"), 0o600)
+	require.Contains(t, refused("gosentinel install-proxy proxy-mymaster.conf --listen 127.0.0.1:80"), "keeps its previous file")
+	require.Equal(t, read(t, s.bed.Dir+"/mymaster/clients/proxy-mymaster.conf"), h.run("cat /etc/gosentinel/proxy-mymaster.conf"))
+
 	// systemd replaces a proxy that hangs, and clients without a timeout resume.
 	hang := func() { h.run("systemctl kill -s STOP gosentinel-proxy@mymaster") }
 	require.Contains(t, s.runApplication("mymaster", "hang", hang, func() {}), "lost writes: 0")

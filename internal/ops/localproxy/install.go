@@ -1,6 +1,7 @@
 package localproxy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"syscall"
 	"time"
 
 	"gosentinel/internal/ops/bootstrap"
@@ -44,8 +46,12 @@ func Install(ctx context.Context, path string, o Options) (listen []string, err 
 	isRunning := isActive(ctx, u.service())
 	for _, address := range next.Listen {
 		isOwn := isRunning && (installedErr != nil || slices.Contains(installed.Listen, address))
-		if !isOwn && accepts(address) {
-			return nil, fmt.Errorf("another program listens on %s; choose another address with --listen, and use it in the application's URL", address)
+		if isOwn {
+			continue
+		}
+		err = checkAddress(address)
+		if err != nil {
+			return nil, err
 		}
 	}
 	if !o.Force {
@@ -61,7 +67,29 @@ func Install(ctx context.Context, path string, o Options) (listen []string, err 
 	if err != nil {
 		return nil, err
 	}
-	return next.Listen, u.start(ctx, next, isRunning)
+	err = u.start(ctx, next, isRunning)
+	if errors.Is(err, errSameProcess) && installed.text != "" {
+		// Otherwise the next boot would get the file that has just failed.
+		return nil, cmp.Or(write(u.path(), installed.text), fmt.Errorf("%w. The service keeps its previous file", err))
+	}
+	return next.Listen, err
+}
+
+// checkAddress returns the reason why no proxy could listen on an address.
+func checkAddress(address string) error {
+	if accepts(address) {
+		return fmt.Errorf("another program listens on %s; choose another address with --listen, and use it in the application's URL. "+
+			"If it is this proxy, with another IP on that port, stop its service first", address)
+	}
+	network, rest := endpoint(address)
+	listener, err := net.Listen(network, rest)
+	if errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("the proxy cannot listen on %s; choose another address with --listen: %w", address, err)
+	}
+	if err != nil {
+		return nil // the proxy replaces a stale socket file, and can inherit a socket
+	}
+	return listener.Close()
 }
 
 // prepare returns the file to install. installed is the zero value if there is none.

@@ -59,6 +59,7 @@ func TestBadFilesAreRefusedBeforeAnyChange(t *testing.T) {
 		{"proxy-absent.conf", example + "tls-client-data AAAA\n", "needs a certificate and its key", nil},
 		{"proxy-absent.conf", example + "tls-ca-cert-data AAAA\n", "has no certificate", nil},
 		{"proxy-absent.conf", example, "listen: ", []string{"127.0.0.1:70000"}},
+		{"proxy-absent.conf", example, "cannot listen on", []string{"unix:" + filepath.Join(t.TempDir(), "absent", "socket")}},
 		{"proxy-absent.conf", example, "another program listens", []string{"unix:" + busy.Addr().String()}},
 	} {
 		_, err := Install(t.Context(), saved(t, tc.name, tc.text), Options{Listen: tc.listen})

@@ -3,6 +3,7 @@ package localproxy
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -27,6 +28,9 @@ const (
 	// restartTimeout covers two hot restarts, each of which can wait for a cluster's topology and for slow clients.
 	restartTimeout = time.Minute
 )
+
+// errSameProcess says that a hot restart has failed without any effect.
+var errSameProcess = errors.New("was not restarted, because the new process has failed")
 
 // unit is the name of an instance of gosentinel-proxy@.service.
 type unit string
@@ -97,7 +101,11 @@ func (u unit) hotRestart(ctx context.Context, f file) error {
 		return err
 	}
 	hasEnded := poll(ctx, func() bool { return !isActive(ctx, temporary) })
-	if after := u.mainPID(ctx); !hasEnded || after == before || after == "" {
+	after := u.mainPID(ctx)
+	if hasEnded && after != "" && after == before {
+		return fmt.Errorf("%s %w; journalctl -u %s shows why", u.service(), errSameProcess, temporary)
+	}
+	if !hasEnded || after == "" {
 		return fmt.Errorf("the hot restart of %s did not finish; journalctl -u %[1]s -u %s shows why", u.service(), temporary)
 	}
 	return nil
