@@ -131,7 +131,7 @@ func (d *deployment) proxyObstacle() string {
 		return ""
 	case d.Shards != nil:
 		return "the nodes require a client certificate, which would also open the cluster bus. Give every user a password, and set tls-auth-clients no in server.conf"
-	case d.proxyPair() == nil && d.private["ca.key"] == nil:
+	case d.proxyPair() == nil:
 		return "it needs a client certificate. Run apply in the directory that has private/ca.key, or supply private/" + proxyCertificate + " and private/" + proxyKey
 	}
 	return ""

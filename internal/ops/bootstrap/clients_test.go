@@ -130,3 +130,15 @@ func TestSentinelWithAnACLFileGetsNoPasswordFileWithoutItsUser(t *testing.T) {
 	_, withheld := d.ReleaseChanges(d.Files)
 	require.Contains(t, strings.Join(withheld, "\n"), "user local-proxy on")
 }
+
+// An operator who changes to another CA can leave the key from init behind.
+//
+// Rule: M-67.
+func TestLocalProxyGetsNoFileFromTheKeyOfAnotherCA(t *testing.T) {
+	root := create(t, testGroup)
+	require.NoError(t, os.Remove(filepath.Join(root, "private", proxyKey)))
+	require.NoError(t, os.WriteFile(filepath.Join(root, "private/ca.key"), []byte(readTree(t, create(t, testGroup))["private/ca.key"]), 0o600))
+	derive(t, root).Close()
+	_, err := os.Stat(filepath.Join(root, "clients/proxy-main.conf"))
+	require.ErrorIs(t, err, os.ErrNotExist)
+}
