@@ -58,7 +58,7 @@ func (d *deployment) clientDirectory() directory {
 	}
 	if d.Shards != nil {
 		for _, host := range d.Hosts {
-			v.Host, v.ProxyPort = host, d.NodePort(d.Shards.On(host)[0])
+			v.Host, v.ProxyPort = host, d.seedPort(host)
 			files["cluster-url"] = slices.Concat(files["cluster-url"], render("url", v), []byte("\n"))
 		}
 	}
@@ -68,6 +68,18 @@ func (d *deployment) clientDirectory() directory {
 		}
 	}
 	return files
+}
+
+// seedPort returns the port of the node that is the last to leave a host, because installed files outlive a change
+// of the hosts. New hosts take the second copies first, and the lowest shards first.
+func (d *deployment) seedPort(host string) int {
+	shards := d.Shards.On(host)
+	for _, shard := range slices.Backward(shards) {
+		if d.Shards[shard][0] == host {
+			return d.NodePort(shard)
+		}
+	}
+	return d.NodePort(shards[len(shards)-1])
 }
 
 // proxyView is the data of the template proxy.conf.
@@ -87,7 +99,7 @@ func (d *deployment) proxyView() proxyView {
 	for _, host := range d.Hosts {
 		port := d.SentinelPort
 		if d.Shards != nil {
-			port = d.NodePort(d.Shards.On(host)[0])
+			port = d.seedPort(host)
 		}
 		v.Seeds = append(v.Seeds, joinPort(host, port))
 	}

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -141,4 +142,14 @@ func TestLocalProxyGetsNoFileFromTheKeyOfAnotherCA(t *testing.T) {
 	derive(t, root).Close()
 	_, err := os.Stat(filepath.Join(root, "clients/proxy-main.conf"))
 	require.ErrorIs(t, err, os.ErrNotExist)
+}
+
+// Rule: M-67.
+func TestClientsKeepTheirSeedsWhenAClusterGrows(t *testing.T) {
+	root := createShop(t)
+	seeds, urls := localProxy(t, root, "shop").Cluster, readTree(t, root)["clients/cluster-url"]
+	_, err := Add(root, "shop", []string{"10.0.0.4", "10.0.0.5", "10.0.0.6"}, time.Now())
+	require.NoError(t, err)
+	require.Subset(t, localProxy(t, root, "shop").Cluster, seeds)
+	require.Subset(t, strings.Fields(readTree(t, root)["clients/cluster-url"]), strings.Fields(urls))
 }
