@@ -47,7 +47,7 @@ func try(ctx context.Context, set proxyd.Settings) error {
 func awaitReady(ctx context.Context, socket string) (obstacle string) {
 	client := http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{
 		DisableKeepAlives: true,
-		Dial:              func(string, string) (net.Conn, error) { return net.Dial("unix", socket) },
+		DialContext:       func(context.Context, string, string) (net.Conn, error) { return net.Dial("unix", socket) },
 	}}
 	obstacle = "it has not started"
 	poll(ctx, func() bool {
