@@ -135,6 +135,9 @@ func write(path, text string) error {
 	gid, _ := strconv.Atoi(group.Gid) // it is a number on every supported system
 	dir := filepath.Dir(path)
 	err = os.Mkdir(dir, 0o755)
+	if err == nil {
+		err = os.Chmod(dir, 0o755) // whatever the umask, the service must reach the file
+	}
 	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
