@@ -128,7 +128,7 @@ func (m *monitor) readyz(w http.ResponseWriter, r *http.Request) {
 		go func() { confirmed <- m.checkSync(ctx, n) }()
 	}
 	if !slices.Contains(excluded, "server") {
-		checks = append(checks, check("server", m.checkServers(ctx, state.nodes)))
+		checks = append(checks, check("server", m.checkServers(ctx, state.nodes, serverCheckTimeout)))
 	}
 	if m.leases && !slices.Contains(excluded, "lease") {
 		checks = append(checks, check("lease", m.checkLease(ctx)))
@@ -176,7 +176,7 @@ func checkCluster(state snapshot) error {
 }
 
 // checkServers succeeds if a master responds. It tries only a few masters of a cluster, concurrently.
-func (m *monitor) checkServers(ctx context.Context, nodes []engine.Node) error {
+func (m *monitor) checkServers(ctx context.Context, nodes []engine.Node, timeout time.Duration) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	results, started := make(chan error, maxCheckedServers), 0
@@ -191,7 +191,7 @@ func (m *monitor) checkServers(ctx context.Context, nodes []engine.Node) error {
 			err = errors.New("the address of master " + n.Name + " is not resolved")
 		default:
 			started++
-			go func() { results <- m.ping(ctx, &n) }()
+			go func() { results <- m.ping(ctx, &n, timeout) }()
 		}
 	}
 	for range started {
@@ -203,12 +203,12 @@ func (m *monitor) checkServers(ctx context.Context, nodes []engine.Node) error {
 }
 
 // ping accepts an authentication error as a response: the proxy has no credentials of its own for a master.
-func (m *monitor) ping(ctx context.Context, n *engine.Node) error {
+func (m *monitor) ping(ctx context.Context, n *engine.Node, timeout time.Duration) error {
 	keys := m.tracking.keys
-	conn, err := keys.dial(ctx, n.Addr.String(), keys.now.Load().master, serverCheckTimeout)
+	conn, err := keys.dial(ctx, n.Addr.String(), keys.now.Load().master, timeout)
 	if err == nil {
 		defer conn.Close()
-		c := &asker{conn: conn, patience: serverCheckTimeout}
+		c := &asker{conn: conn, patience: timeout}
 		if _, err = c.do("PING"); err == nil && len(n.RunIDs) > 0 {
 			info, _ := c.do("INFO", "server") // like the engine, skip the check if the ACL denies it
 			if id := reply.InfoFields(info.Str)["run_id"]; id != "" && !slices.Contains(n.RunIDs, id) {

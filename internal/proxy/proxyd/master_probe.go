@@ -12,6 +12,9 @@ const (
 	masterProbePeriod = 15 * time.Second
 	// masterProbeRetry is the delay of the first probe of a master, and the period after a failure.
 	masterProbeRetry = time.Second
+	// masterProbeTimeout applies once the master's host has accepted the connection. An abandoned TLS
+	// handshake still costs the master its work, so a fleet's retries would keep a slow master overloaded.
+	masterProbeTimeout = engine.SlowServerTimeout
 	// masterProbeFailures is how many probes in a row must fail before the error is reported.
 	masterProbeFailures = 3
 	maxMasterErrorBytes = 200
@@ -72,7 +75,7 @@ func (p *masterProbe) record(now time.Time, err error) {
 func (l *loop) probeMaster(ctx context.Context) {
 	master := l.master
 	readiness := monitor{tracking: &l.tracking}
-	probe := func() error { return readiness.checkServers(ctx, []engine.Node{master}) }
+	probe := func() error { return readiness.checkServers(ctx, []engine.Node{master}, masterProbeTimeout) }
 	announce := l.probe.advance(time.Now(), master.Name, probe)
 	if !announce {
 		return
@@ -95,7 +98,7 @@ func (l *shards) probeMasters(ctx context.Context) {
 			continue
 		}
 		l.probes[n.Name] = cmp.Or(previous[n.Name], &masterProbe{})
-		l.probes[n.Name].advance(now, n.Name, func() error { return readiness.checkServers(ctx, []engine.Node{n}) })
+		l.probes[n.Name].advance(now, n.Name, func() error { return readiness.checkServers(ctx, []engine.Node{n}, masterProbeTimeout) })
 	}
 }
 

@@ -81,3 +81,15 @@ func TestSyncCheckLimitsEachRoundTrip(t *testing.T) {
 	require.ErrorAs(t, confirmOn(t.Context(), keys, &engine.Node{Addr: addr, Sync: mode}), &failed)
 	require.True(t, os.IsTimeout(failed.cause))
 }
+
+// Rule: O-132.
+func TestMasterProbeWaitsForASlowMaster(t *testing.T) {
+	t.Parallel()
+	keys, addr := slowServer(t, "PING", 2*serverCheckTimeout, "PONG")
+	master := engine.Node{Name: "mm", Addr: addr}
+	l := &loop{tracking: tracking{keys: keys}, master: master, probe: masterProbe{master: master.Name}}
+	l.probeMaster(t.Context())
+	readiness := monitor{tracking: &l.tracking}
+	require.ErrorContains(t, readiness.checkServers(t.Context(), []engine.Node{master}, serverCheckTimeout), "timeout", "/readyz must not wait")
+	require.NoError(t, <-l.probe.running)
+}
