@@ -10,6 +10,7 @@ import (
 
 	"gosentinel/guard"
 	"gosentinel/internal/proxy/engine"
+	"gosentinel/internal/proxy/isolation"
 )
 
 const (
@@ -105,16 +106,16 @@ func (d *dormancy) slack() time.Duration {
 	return 0
 }
 
-// mustStayAwake covers the proxies whose reports others rely on: a Sentinel, or a load balancer.
+// mustStayAwake includes an embedded proxy, because its Sentinel relies on its reports.
 func (t *tracking) mustStayAwake() bool {
 	hasClients := t.engine.Clients(engine.Main)+t.engine.Clients(engine.ReadOnly) > 0
-	return hasClients || t.set.Parent != nil || t.set.RefuseWhenIsolated
+	return hasClients || t.set.Parent != nil
 }
 
 // checkDormancy keeps a proxy awake for Redis Sentinel, whose votes it sees only by polling.
 func (l *loop) checkDormancy(ctx context.Context) {
 	hasOriginal := slices.ContainsFunc(l.sentinels, func(s *sentinel) bool { return s.original })
-	isNeeded := l.mustStayAwake() || hasOriginal
+	isNeeded := l.mustStayAwake() || hasOriginal || l.mayBeIsolated()
 	if isNeeded {
 		l.wake(ctx)
 	}
@@ -124,6 +125,15 @@ func (l *loop) checkDormancy(ctx context.Context) {
 		l.scheduleCheck()
 		l.adjustReadDeadlines()
 	}
+}
+
+// mayBeIsolated reports whether checkIsolation needs current evidence.
+func (l *loop) mayBeIsolated() bool {
+	if !l.set.RefuseWhenIsolated {
+		return false
+	}
+	evidence := isolation.Evidence{Sentinels: l.newestReport().sentinels, ConnectedSentinels: l.currentSnapshot().sources}
+	return evidence.MissesMajority() || l.probe.failures > 0 || l.isolation.verdict.reason != ""
 }
 
 func (l *loop) wake(ctx context.Context) {

@@ -68,7 +68,7 @@ type pathTest struct {
 // checkIsolation updates the verdict, and starts the next path test if one is needed.
 func (l *loop) checkIsolation(ctx context.Context) {
 	w := &l.isolation
-	if !l.set.RefuseWhenIsolated {
+	if !l.set.RefuseWhenIsolated || l.dormancy.isDormant() {
 		w.detector, w.last = isolation.Detector{}, pathTest{}
 		l.setVerdict(isolationVerdict{})
 		return

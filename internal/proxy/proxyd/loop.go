@@ -128,7 +128,9 @@ func (l *loop) run(ctx context.Context) {
 			l.leaves = leaves && !l.byHand.holds()
 			l.leaving <- l.leaves
 		case q := <-l.inspect:
-			if q.wantLease {
+			if q.wantLease { // for /readyz, whose checks need a current route
+				l.dormancy.sleep(true)
+				l.wake(ctx)
 				l.step(ctx, guard.Wanted{})
 			}
 			q.reply <- l.currentSnapshot()
