@@ -185,6 +185,14 @@ tests:
     promql_expr_test:
       - {expr: 'count by (alertname, code) (ALERTS{alertstate="firing"})', eval_time: 6m, exp_samples: [{labels: '{alertname="Degraded",code="proxy-error"}', value: 1}, {labels: '{alertname="SaveFailing"}', value: 1}]}
 
+  - name: a forgotten pause raises only WritesStopped
+    interval: 30s
+    input_series:
+      - {series: 'gosentinel_master_writes_stopped{job="gosentinel",instance="a",master_name="m"}', values: '1x40'}
+      - {series: 'gosentinel_diagnosis{job="gosentinel",instance="a",master_name="m",code="writes-paused",address="b:6379",host="b"}', values: '1x40'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 10m, exp_samples: [{labels: '{alertname="WritesStopped"}', value: 1}]}
+
   - name: a full disk absorbs SaveFailing only on its own host
     interval: 30s
     input_series:

@@ -121,10 +121,10 @@ groups:
           count by (job, master_name) (redis_sentinel_master_sentinels) < max by (job, master_name) (redis_sentinel_master_sentinels))
           unless on (job, code) gosentinel_problem{code=~"no-majority|quorum-too-large|no-candidate|held|stale-replica|stale-peer|not-saved|tls-expiry"}
           unless on (job, code) gosentinel_problem{code=~"out-of-memory|memory-nearly-full|persistence|config-outdated"}
-          unless gosentinel_diagnosis{code=~"disk-full|rewrite-needed|proxy-error"}
+          unless gosentinel_diagnosis{code=~"disk-full|rewrite-needed|proxy-error|writes-paused"}
           unless (gosentinel_diagnosis{code="master-down"} and on (job, master_name) ALERTS{alertstate="firing", alertname="MasterDown"})
           unless on (job, code) gosentinel_problem{code=~"sync-(loop|blocked|activating|at-risk|no-spare)|cluster-down|cluster-stuck|host-loss|no-replica"})
-          or max by (job, master_name, code) (gosentinel_diagnosis{code="proxy-error"}
+          or max by (job, master_name, code) (gosentinel_diagnosis{code=~"proxy-error|writes-paused"}
           unless on (job, instance, master_name) (gosentinel_master_sentinels_usable < gosentinel_master_sentinels_needed)
           unless on (job, master_name) ALERTS{alertstate="firing", alertname="WritesStopped"})
         for: 5m
