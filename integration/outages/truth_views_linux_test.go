@@ -137,7 +137,7 @@ func (g *faultyGroup) judgeProblems(s shown, cause func(injected) string, presen
 	allowed, explained := 0, map[string]bool{}
 	for _, f := range present {
 		hosts := f.hosts
-		if f.breaksProxies && isMetric {
+		if f.breaksProxies && f.code == "proxy-error" && isMetric {
 			hosts = g.hosts // each proxy has its series
 		}
 		for _, h := range hosts {
