@@ -16,7 +16,7 @@ import (
 	"gosentinel/internal/sys/redial"
 )
 
-// pathTestTime is both the period and the timeout of path tests, so a repair is noticed within it.
+// pathTestTime is both the period and the TCP timeout of path tests, so a repair is noticed within it.
 const pathTestTime = time.Second
 
 // isolationWatch collects isolation.Evidence. It connects to servers only after a sign of trouble.
@@ -180,8 +180,6 @@ func (w *isolationWatch) startTest(ctx context.Context, l *loop, master string, 
 
 // testPaths connects to the servers, of which the first is the master.
 func (w *isolationWatch) testPaths(ctx context.Context, addrs []string, config *tls.Config) pathTest {
-	ctx, cancel := context.WithTimeout(ctx, pathTestTime)
-	defer cancel()
 	errs := make([]error, len(addrs))
 	var running sync.WaitGroup
 	for k, addr := range addrs {
@@ -199,11 +197,16 @@ func (w *isolationWatch) testPaths(ctx context.Context, addrs []string, config *
 
 // connect tests only TCP, because a busy or full server or a bad certificate affects all proxies.
 func (w *isolationWatch) connect(ctx context.Context, addr string, config *tls.Config) error {
-	conn, err := w.dialer.Dial(ctx, addr, nil)
+	dialing, cancel := context.WithTimeout(ctx, pathTestTime)
+	defer cancel()
+	conn, err := w.dialer.Dial(dialing, addr, nil)
 	if err != nil {
 		return err
 	}
 	if config != nil {
+		// The next test waits for this handshake, so that a fleet's tests cannot pile up at a slow server.
+		ctx, cancel := context.WithTimeout(ctx, engine.SlowServerTimeout)
+		defer cancel()
 		secure := tls.Client(conn, config)
 		_ = secure.HandshakeContext(ctx) // without it, the server logs a warning
 		conn = secure

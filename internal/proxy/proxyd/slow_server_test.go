@@ -1,6 +1,7 @@
 package proxyd
 
 import (
+	"crypto/tls"
 	"fmt"
 	"net"
 	"net/netip"
@@ -92,4 +93,17 @@ func TestMasterProbeWaitsForASlowMaster(t *testing.T) {
 	readiness := monitor{tracking: &l.tracking}
 	require.ErrorContains(t, readiness.checkServers(t.Context(), []engine.Node{master}, serverCheckTimeout), "timeout", "/readyz must not wait")
 	require.NoError(t, <-l.probe.running)
+}
+
+// Rule: P-117.
+func TestPathTestWaitsForASlowHandshake(t *testing.T) {
+	t.Parallel()
+	const delay = pathTestTime + 500*time.Millisecond
+	// The server replies to the first message with text, which ends the handshake.
+	_, addr := slowServer(t, "", delay, "no TLS")
+	config := &tls.Config{ServerName: "server", NextProtos: []string{"*"}}
+	var w isolationWatch
+	began := time.Now()
+	require.Equal(t, pathTest{servers: 1}, w.testPaths(t.Context(), []string{addr.String()}, config))
+	require.GreaterOrEqual(t, time.Since(began), delay)
 }
