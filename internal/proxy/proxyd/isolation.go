@@ -26,6 +26,8 @@ type isolationWatch struct {
 	detector isolation.Detector
 	verdict  isolationVerdict
 	dialer   redial.Dialer
+	// handshakes outlast their test, whose result must replace an earlier failure without delay.
+	handshakes sync.WaitGroup
 
 	requestsFail bool // since the last test, although the proxy had a lease
 	testing      bool
@@ -180,6 +182,7 @@ func (w *isolationWatch) startTest(ctx context.Context, l *loop, master string, 
 
 // testPaths connects to the servers, of which the first is the master.
 func (w *isolationWatch) testPaths(ctx context.Context, addrs []string, config *tls.Config) pathTest {
+	w.handshakes.Wait() // so that a fleet's tests cannot pile up at a slow server
 	errs := make([]error, len(addrs))
 	var running sync.WaitGroup
 	for k, addr := range addrs {
@@ -203,15 +206,17 @@ func (w *isolationWatch) connect(ctx context.Context, addr string, config *tls.C
 	if err != nil {
 		return err
 	}
-	if config != nil {
-		// The next test waits for this handshake, so that a fleet's tests cannot pile up at a slow server.
+	if config == nil {
+		conn.Close()
+		return nil
+	}
+	w.handshakes.Go(func() {
 		ctx, cancel := context.WithTimeout(ctx, engine.SlowServerTimeout)
 		defer cancel()
 		secure := tls.Client(conn, config)
 		_ = secure.HandshakeContext(ctx) // without it, the server logs a warning
-		conn = secure
-	}
-	conn.Close()
+		secure.Close()
+	})
 	return nil
 }
 

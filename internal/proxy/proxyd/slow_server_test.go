@@ -96,7 +96,7 @@ func TestMasterProbeWaitsForASlowMaster(t *testing.T) {
 }
 
 // Rule: P-117.
-func TestPathTestWaitsForASlowHandshake(t *testing.T) {
+func TestSlowHandshakeDelaysOnlyTheNextPathTest(t *testing.T) {
 	t.Parallel()
 	const delay = pathTestTime + 500*time.Millisecond
 	// The server replies to the first message with text, which ends the handshake.
@@ -104,6 +104,8 @@ func TestPathTestWaitsForASlowHandshake(t *testing.T) {
 	config := &tls.Config{ServerName: "server", NextProtos: []string{"*"}}
 	var w isolationWatch
 	began := time.Now()
+	require.Equal(t, pathTest{servers: 1}, w.testPaths(t.Context(), []string{addr.String()}, config))
+	require.Less(t, time.Since(began), delay, "an earlier failure would still count, and isolate the proxy")
 	require.Equal(t, pathTest{servers: 1}, w.testPaths(t.Context(), []string{addr.String()}, config))
 	require.GreaterOrEqual(t, time.Since(began), delay)
 }
