@@ -49,7 +49,7 @@ func Install(ctx context.Context, path string, o Options) (listen []string, err 
 		if isOwn {
 			continue
 		}
-		err = checkAddress(address)
+		err = u.checkAddress(address)
 		if err != nil {
 			return nil, err
 		}
@@ -76,12 +76,15 @@ func Install(ctx context.Context, path string, o Options) (listen []string, err 
 }
 
 // checkAddress returns the reason why no proxy could listen on an address.
-func checkAddress(address string) error {
+func (u unit) checkAddress(address string) error {
 	if accepts(address) {
 		return fmt.Errorf("another program listens on %s; choose another address with --listen, and use it in the application's URL. "+
 			"If it is this proxy, with another IP on that port, stop its service first", address)
 	}
 	network, rest := endpoint(address)
+	if filepath.Dir(rest) == u.runtimeDirectory() {
+		return nil
+	}
 	listener, err := net.Listen(network, rest)
 	if errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("the proxy cannot listen on %s; choose another address with --listen: %w", address, err)

@@ -75,3 +75,11 @@ func TestTrialNamesTheUnreachableSentinel(t *testing.T) {
 	defer cancel()
 	require.ErrorContains(t, try(ctx, f.Settings), "127.0.0.1:1")
 }
+
+// The service's sandbox can write to no other directory, and this one exists only while it runs.
+//
+// Rule: M-69.
+func TestSocketMayBeInTheRuntimeDirectoryOfAStoppedService(t *testing.T) {
+	require.NoError(t, unit("absent").checkAddress("unix:/run/gosentinel-proxy-absent/socket"))
+	require.ErrorContains(t, unit("absent").checkAddress("unix:/run/gosentinel-proxy-absent/typo/socket"), "cannot listen on")
+}

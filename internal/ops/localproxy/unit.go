@@ -39,9 +39,12 @@ func (u unit) service() string { return unitPrefix + string(u) + ".service" }
 
 func (u unit) path() string { return path.Join(bootstrap.ConfigRoot, "proxy-"+string(u)+".conf") }
 
+// runtimeDirectory exists only while the unit runs.
+func (u unit) runtimeDirectory() string { return "/run/gosentinel-proxy-" + string(u) }
+
 // control returns the control socket that a file has under this unit.
 func (u unit) control(f file) string {
-	return "unix:" + cmp.Or(f.Control, "/run/gosentinel-proxy-"+string(u)+"/control")
+	return "unix:" + cmp.Or(f.Control, u.runtimeDirectory()+"/control")
 }
 
 func run(ctx context.Context, argv ...string) (string, error) {
