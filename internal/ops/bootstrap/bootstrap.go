@@ -109,7 +109,8 @@ func createWith(root string, g Group, hosts []string, now time.Time, complete fu
 			return "", err
 		}
 	}
-	return d.instructions("created"), d.create(now)
+	err = d.create(now) // the instructions depend on what it has written
+	return d.instructions("created"), err
 }
 
 // create writes a new directory, or leaves nothing behind.

@@ -153,3 +153,10 @@ func TestClientsKeepTheirSeedsWhenAClusterGrows(t *testing.T) {
 	require.Subset(t, localProxy(t, root, "shop").Cluster, seeds)
 	require.Subset(t, strings.Fields(readTree(t, root)["clients/cluster-url"]), strings.Fields(urls))
 }
+
+// Rule: M-67.
+func TestInitPrintsHowToInstallTheProxy(t *testing.T) {
+	instructions, err := Create(t.TempDir(), testGroup, testHosts, createdAt)
+	require.NoError(t, err)
+	require.Contains(t, instructions, "sudo gosentinel install-proxy proxy-main.conf")
+}
