@@ -122,7 +122,7 @@ const (
 )
 
 // DormantPeriod replaces restPeriod for a proxy without clients. It must stay below tellKept, and
-// below the time for which a Sentinel remembers that somebody listens for its bell.
+// below the time for which a Sentinel remembers that a proxy listens for its bell.
 const DormantPeriod = 5 * time.Second
 
 // Guard is that of one master. Make it with New; one caller at a time.

@@ -30,6 +30,7 @@ func (s *site) startCelery(group, prefix string) (awaitTasks func()) {
 	address, err := url.Parse(read(s.t, clients+"/url"))
 	require.NoError(s.t, err)
 	address.Host = net.JoinHostPort(s.hosts[0].IP, address.Port())
+	address.Path, address.RawQuery = "/0", "ssl_cert_reqs=required" // as the manual says for a URL with TLS
 	log, err := os.OpenFile(filepath.Join(s.bed.Dir, "celery.log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	require.NoError(s.t, err)
 	defer log.Close()
