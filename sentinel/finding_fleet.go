@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"gosentinel/internal/base/plural"
@@ -19,8 +18,6 @@ import (
 const (
 	// rejectionAge is how long a rejected login is reported. A dormant proxy repeats it every 8 s.
 	rejectionAge = 15 * time.Second
-	// embeddedField is in the name of an embedded proxy's connection (P-116).
-	embeddedField = ",embedded:yes"
 )
 
 // ProxyRejected is the input that says that this Sentinel has rejected the password of a client
@@ -35,15 +32,9 @@ func (ProxyRejected) isInput() {}
 
 // proxyFleet is what a Sentinel knows about the proxies of one master. Each table has at most maxHolders entries.
 type proxyFleet struct {
-	polling  map[string]pollingProxy  // by holder
+	polling  map[string]time.Duration // by holder: when it last polled
 	refusing map[string]refusingProxy // by holder
 	rejected map[string]time.Duration // by host: when the last login failed
-}
-
-type pollingProxy struct {
-	askedAt     time.Duration
-	writesUntil time.Duration // it has requested a lease, and not only the route
-	isEmbedded  bool
 }
 
 type refusingProxy struct {
@@ -65,14 +56,9 @@ func remember[V any](table *map[string]V, key string, value V, hasExpired func(V
 	(*table)[key] = value
 }
 
-func (c *Core) noteProxyPoll(m *master, holder, clientName string, wantsLease bool) {
+func (c *Core) noteProxyPoll(m *master, holder string) {
 	now, f := c.now.Mono, &m.fleet
-	p := f.polling[holder]
-	p.askedAt, p.isEmbedded = now, strings.Contains(clientName, embeddedField)
-	if wantsLease {
-		p.writesUntil = now + leaseWant
-	}
-	remember(&f.polling, holder, p, func(old pollingProxy) bool { return now >= old.askedAt+leaseWant })
+	remember(&f.polling, holder, now, func(at time.Duration) bool { return now >= at+leaseWant })
 	if r, isRefusing := f.refusing[holder]; isRefusing && now >= r.reportedAt+proxyReportAge {
 		delete(f.refusing, holder) // it polls without repeating the report
 	}
@@ -103,11 +89,11 @@ func (c *Core) proxyRefusal(m *master) (cause string) {
 	return cause
 }
 
-// hasWorkingProxy reports whether a proxy that counts is polling and has reported no refusal.
-func (c *Core) hasWorkingProxy(m *master, counts func(pollingProxy) bool) bool {
-	for holder, p := range m.fleet.polling { // in any order: one is enough
+// hasWorkingProxy reports whether a proxy is polling and has reported no refusal.
+func (c *Core) hasWorkingProxy(m *master) bool {
+	for holder, askedAt := range m.fleet.polling { // in any order: one is enough
 		_, isRefusing := m.fleet.refusing[holder]
-		if !isRefusing && c.now.Mono < p.askedAt+leaseWant && counts(p) {
+		if !isRefusing && c.now.Mono < askedAt+leaseWant {
 			return true
 		}
 	}
@@ -116,7 +102,7 @@ func (c *Core) hasWorkingProxy(m *master, counts func(pollingProxy) bool) bool {
 
 // allProxiesRefuse reports whether the servers refuse the login of every proxy, embedded or not.
 func (c *Core) allProxiesRefuse(m *master) bool {
-	return c.proxyRefusal(m) != "" && !c.hasWorkingProxy(m, func(pollingProxy) bool { return true })
+	return c.proxyRefusal(m) != "" && !c.hasWorkingProxy(m)
 }
 
 // refusedHosts returns the sorted hosts of the proxies that the servers refuse, and of those that this Sentinel rejects.
@@ -139,14 +125,10 @@ func sortedSet(list []string) []string {
 	return slices.Compact(list)
 }
 
-// isFleetLockedOut reports whether the applications have no proxy that can log in. If several hosts
-// are refused, the applications evidently use their own proxies, so idle embedded ones do not count.
+// isFleetLockedOut reports whether a proxy cannot log in, and no other proxy can carry the writes.
 func (c *Core) isFleetLockedOut(m *master) bool {
-	hosts := sortedSet(slices.Concat(c.refusedHosts(m)))
-	if len(hosts) == 0 || !m.usesLeases() {
-		return false
-	}
-	return !c.hasWorkingProxy(m, func(p pollingProxy) bool { return len(hosts) == 1 || !p.isEmbedded || c.now.Mono < p.writesUntil })
+	byServers, bySentinel := c.refusedHosts(m)
+	return len(byServers)+len(bySentinel) > 0 && m.usesLeases() && !c.hasWorkingProxy(m)
 }
 
 func (c *Core) findRefusedProxies(m *master, add addFinding) {

@@ -50,7 +50,7 @@ func TestRefusedProxiesAreAnOutageOnlyWithoutOthers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := newFleet(t)
 			hasOutage := func() bool { return r.c.service(r.m, true).AllProxiesFail }
-			embedded := func(millis string) { r.sendLease("gosentinel-proxy,id:e"+embeddedField, "embedded", millis, "mm") }
+			embedded := func(millis string) { r.sendLease("gosentinel-proxy,id:e,embedded:yes", "embedded", millis, "mm") }
 			embedded("0")
 			fail(r, "10.5.0.1")
 			require.Contains(t, causesOf(r.c, r.m, findingProxyRefused), "the proxy on host 10.5.0.1")
@@ -61,9 +61,7 @@ func TestRefusedProxiesAreAnOutageOnlyWithoutOthers(t *testing.T) {
 				fail(r, fmt.Sprint("10.5.0.", k))
 			}
 			require.Regexp(t, `on 300 hosts \(10.5.0.1, .{40,50} and 295 more\)`, causesOf(r.c, r.m, findingProxyRefused))
-			require.True(t, hasOutage(), "an idle embedded proxy serves no application")
-			r.sendLease("", "updated", "0", "mm")
-			require.False(t, hasOutage(), "one host has the new password")
+			require.False(t, hasOutage(), "an idle embedded proxy still accepts writes")
 
 			r.wait(rejectionAge)
 			require.Empty(t, causesOf(r.c, r.m, findingProxyRefused))

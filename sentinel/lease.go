@@ -92,7 +92,7 @@ func (c *Core) leaseCommand(in Request) {
 		rows := make([]resp.Value, len(names))
 		for k, name := range names {
 			if m := c.byName[string(name)]; m != nil {
-				c.noteProxyPoll(m, holder, in.Client, ask > 0)
+				c.noteProxyPoll(m, holder)
 				rows[k] = c.leaseRow(m, holder, serial, time.Duration(ask)*time.Millisecond)
 			}
 		}
