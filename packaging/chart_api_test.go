@@ -18,7 +18,7 @@ type objects = map[string]map[string]any
 
 // servedKinds are the kinds that the stand-in for the Kubernetes API knows, by API version.
 var servedKinds = map[string][]string{
-	"v1":        {"Secret", "ConfigMap", "Service", "Pod", "PersistentVolumeClaim"},
+	"v1":        {"Secret", "ConfigMap", "Service", "Pod", "PersistentVolumeClaim", "ResourceQuota"},
 	"apps/v1":   {"StatefulSet", "Deployment", "DaemonSet"},
 	"policy/v1": {"PodDisruptionBudget"},
 }

@@ -51,6 +51,29 @@ func TestWhenEachNodeGetsAProxy(t *testing.T) {
 }
 
 // Rule: M-33.
+func TestPerNodeProxiesDoNotUseUpAQuota(t *testing.T) {
+	const dir, values = "../" + chart, "image: {repository: x}\n"
+	with := mustDeploy(t, dir, nil, values)
+	without := mustDeploy(t, dir, nil, values+"proxy: {perNode: false}")
+	for _, c := range []struct {
+		installed        objects
+		resource, values string
+		perNode          bool
+	}{
+		{without, "limits.memory", "", false},
+		{without, "pods", "", false},
+		{without, "requests.storage", "", true},
+		{without, "pods", "proxy: {perNode: true}", true},
+		{with, "pods", "", true},
+	} {
+		c.installed["ResourceQuota/team"] = map[string]any{"apiVersion": "v1", "kind": "ResourceQuota",
+			"spec": map[string]any{"hard": map[string]any{c.resource: "20"}}}
+		all := mustDeploy(t, dir, c.installed, values+c.values)
+		require.Equal(t, c.perNode, all["DaemonSet/cache-proxy"] != nil, c.resource, c.values)
+	}
+}
+
+// Rule: M-33.
 func TestPerNodeReplacesNoPod(t *testing.T) {
 	plain, all := rendered(t, "proxy.perNode=false"), rendered(t, "")
 	for _, name := range []string{"StatefulSet/cache-server", "StatefulSet/cache-sentinel", "Deployment/cache-proxy"} {

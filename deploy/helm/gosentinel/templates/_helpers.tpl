@@ -290,13 +290,25 @@ volumes:
 
 {{/*
 "true" if each node runs a proxy, or else nothing. It is not the default with a podAntiAffinity, which
-could keep the Deployment's proxies and the DaemonSet's off each other's nodes.
+could keep the Deployment's proxies and the DaemonSet's off each other's nodes. Nor is it with a quota,
+which the DaemonSet could use up, so that a server's pod could not be recreated.
 */}}
 {{- define "gosentinel.perNode" -}}
 {{- $proxy := .Values.proxy }}
 {{- $isSupported := semverCompare ">=1.34.0-0" .Capabilities.KubeVersion.Version }}
 {{- $default := and $isSupported (kindIs "invalid" $proxy.replicaCount) (not ($proxy.affinity).podAntiAffinity) }}
-{{- if ternary $proxy.perNode $default (kindIs "bool" $proxy.perNode) }}true{{ end }}
+{{- if kindIs "bool" $proxy.perNode }}
+{{- if $proxy.perNode }}true{{ end }}
+{{- else if and $default (not (include "gosentinel.hasQuota" .)) }}true{{ end }}
+{{- end }}
+
+{{/* "true" if a ResourceQuota would count the per-node proxies, unless the release already has them. */}}
+{{- define "gosentinel.hasQuota" -}}
+{{- $found := false }}
+{{- range (lookup "v1" "ResourceQuota" .Release.Namespace "").items }}
+{{- if regexMatch `"(pods|count/pods|(limits\.|requests\.)?(cpu|memory))"` (.spec.hard | toJson) }}{{ $found = true }}{{ end }}
+{{- end }}
+{{- if and $found (not (lookup "apps/v1" "DaemonSet" .Release.Namespace (print (include "gosentinel.name" .) "-proxy"))) }}true{{ end }}
 {{- end }}
 
 {{/* The number of proxies in the Deployment. */}}
