@@ -27,6 +27,9 @@ const (
 	leaseFew    = 2                              // less than the part of what is asked for is not worth it
 	leaseBell   = "__gosentinel__:lease"         // where holders hear that they are to ask again
 
+	// leaseReevaluation is the shortest time between two reevaluations of a master for lease requests.
+	leaseReevaluation = 50 * time.Millisecond
+
 	maxHolder       = 40   // bytes
 	maxHolders      = 1024 // of one master
 	maxLeaseNames   = 256  // in one request
@@ -45,8 +48,10 @@ type leases struct {
 	holders map[string]lease
 	until   time.Duration // the end of the last of them
 	wanted  time.Duration // when one was last asked for; never
-	told    bool          // nothing is granted, and who asks for it has not heard yet that something is again
-	votes   []voteRequest // that wait for their end
+	// reevaluateAt is when a request next makes the Sentinel reevaluate the master.
+	reevaluateAt time.Duration
+	told         bool          // nothing is granted, and who asks for it has not heard yet that something is again
+	votes        []voteRequest // that wait for their end
 }
 
 // lease is one promise; a holder renews it with a higher serial.
@@ -124,9 +129,14 @@ func (c *Core) leaseRow(m *master, holder string, serial int64, ask time.Duratio
 // Rule: P-21, P-25, G-54.
 func (c *Core) grantLease(m *master, holder string, serial int64, ask time.Duration) (granted time.Duration, why string) {
 	l := c.leasesOf(m)
+	// A vote that has elected no leader must be settled now (P-28). Otherwise the master is reevaluated at
+	// a bounded rate, because a fleet sends hundreds of requests each second.
+	if m.ballot.Unfinished(m.configEpoch) || c.now.Mono >= l.reevaluateAt {
+		l.reevaluateAt = c.now.Mono + leaseReevaluation
+		c.touch(&m.node)
+	}
 	l.wanted, m.proxiedUntil = c.now.Mono, c.now.Mono+leaseMemory
 	c.touch(l)
-	c.touch(&m.node) // a vote that came to nothing is to be settled now (P-28)
 	if strings.HasSuffix(holder, syncrep.SharedLogin+syncrep.HolderSuffix) {
 		m.sync.sharedLoginUntil = c.now.Mono + leaseWant
 	}
