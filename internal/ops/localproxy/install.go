@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -85,12 +86,17 @@ func (u unit) checkAddress(address string) error {
 	if filepath.Dir(rest) == u.runtimeDirectory() {
 		return nil
 	}
+	// A hot restart would hide this until the next start, because its temporary process has no sandbox.
+	if network == "unix" && !strings.HasPrefix(rest, "@") {
+		return fmt.Errorf("the proxy cannot listen on %s, because its service has a private /tmp and can create a socket only in %s; "+
+			"use --listen unix:%[2]s/socket", address, u.runtimeDirectory())
+	}
 	listener, err := net.Listen(network, rest)
-	if errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, syscall.EADDRNOTAVAIL) {
 		return fmt.Errorf("the proxy cannot listen on %s; choose another address with --listen: %w", address, err)
 	}
 	if err != nil {
-		return nil // the proxy replaces a stale socket file, and can inherit a socket
+		return nil // the proxy can inherit a socket
 	}
 	return listener.Close()
 }

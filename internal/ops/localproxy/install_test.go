@@ -2,6 +2,7 @@ package localproxy
 
 import (
 	"context"
+	"crypto/rand"
 	"net"
 	"os"
 	"path/filepath"
@@ -82,4 +83,15 @@ func TestTrialNamesTheUnreachableSentinel(t *testing.T) {
 func TestSocketMayBeInTheRuntimeDirectoryOfAStoppedService(t *testing.T) {
 	require.NoError(t, unit("absent").checkAddress("unix:/run/gosentinel-proxy-absent/socket"))
 	require.ErrorContains(t, unit("absent").checkAddress("unix:/run/gosentinel-proxy-absent/typo/socket"), "cannot listen on")
+}
+
+// Root can listen in these directories, and so can the temporary process of a hot restart, but not the service.
+//
+// Rule: M-69.
+func TestSocketElsewhereIsRefused(t *testing.T) {
+	for _, dir := range []string{t.TempDir(), "/run/gosentinel-proxy-other-absent"} {
+		require.ErrorContains(t, unit("absent").checkAddress("unix:"+dir+"/socket"), "--listen unix:/run/gosentinel-proxy-absent/socket")
+	}
+	require.NoError(t, unit("absent").checkAddress("unix:@gosentinel-test-"+rand.Text()), "an abstract socket has no directory")
+	require.NoError(t, unit("absent").checkAddress("127.0.0.1:0"))
 }
