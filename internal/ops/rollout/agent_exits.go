@@ -46,9 +46,13 @@ func (h *agent) exit() string {
 
 // journal returns the line that explains a unit's exit, or "".
 func (h *agent) journal(unit string, since time.Time) string {
+	return exitCause(unit, h.readJournal(unit, since))
+}
+
+func (h *agent) readJournal(unit string, since time.Time) string {
 	// A crash report of the server has a few hundred lines.
 	out, _ := h.output(exec.Command("journalctl", "--quiet", "--output=cat", "--lines=1000", "--unit="+unit, fmt.Sprintf("--since=@%d", since.Unix())))
-	return exitCause(unit, string(out))
+	return string(out)
 }
 
 var (

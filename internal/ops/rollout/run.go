@@ -228,7 +228,7 @@ func (r *run) await(ctx context.Context, obstacle func([]hostplan.State) string)
 		return reason, nil
 	})
 	if errors.Is(err, errTimedOut) {
-		return errors.New(joinReasons(err.Error(), r.blockedBus()))
+		return errors.New(joinReasons(joinReasons(err.Error(), r.blockedBus()), r.loggedWarnings()))
 	}
 	return err
 }
