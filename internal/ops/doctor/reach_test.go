@@ -153,9 +153,9 @@ func TestSyncLoopIsReportedOnce(t *testing.T) {
 	f := sound()
 	for i := range f.Sentinels {
 		f.Sentinels[i].Problems = []Problem{
-			{"sync-loop", "mm", "10.0.0.3:6379", "has a check of its own", ""},
-			{"persistence", "mm", "10.0.0.2:6379", "has a check that does not see it", ""},
-			{"of-a-later-release", "mm", "", "has no check", ""},
+			{"sync-loop", "mm", "10.0.0.3:6379", "has a check of its own", "", ""},
+			{"persistence", "mm", "10.0.0.2:6379", "has a check that does not see it", "", ""},
+			{"of-a-later-release", "mm", "", "has no check", "", ""},
 		}
 	}
 	require.Equal(t, []string{"error sync-loop 10.0.0.3:6379", "warning sentinel-findings 10.0.0.2:6379", "warning sentinel-findings mm"}, told(Run(f, Checks)))
