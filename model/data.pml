@@ -31,6 +31,7 @@ hidden byte older;        /* the set of servers that start with an older version
 hidden byte twin;         /* this server is not a member, and the master lists it under the address of server 1 */
 hidden byte holds;        /* the proxy holds a reply and runs barriers while it has no lease */
 hidden byte probes;       /* barriers run at any time, and the offset is read behind the command on its own connection */
+hidden byte queries;      /* the proxy also reads the replicas' own offsets, one at a time */
 hidden byte cold;         /* servers have append-only files, and a cold start can continue without some members */
 hidden byte check_durable, check_available, goal;
 
@@ -43,6 +44,7 @@ hidden byte no_confirm, no_own_confirm, no_client_kill, no_delay_bound, no_repli
 hidden byte no_rewrite_wait, no_version_join, no_version_lease, no_upgrade_resync, no_snapshot_source;
 hidden byte no_lowest_offset, no_member_listed, no_follow, no_lineage;
 hidden byte no_probe_connection, no_probe_id, no_forget_offset;
+hidden byte no_query_member, no_query_id, no_query_forget;
 hidden byte no_cold_master, no_cold_intact, no_cold_restarts;
 
 hidden byte linearizable, durable, available, unreached, i, j, n, set;
@@ -97,6 +99,7 @@ byte unsynced;        /* the last write of each master that has restarted */
 #define PASSED 3
 byte stage, reply, target;
 byte committed;          /* one more than the highest offset that any INFO has confirmed under this record, or 0 */
+byte attested[SERVERS];  /* one more than the offset that a replica has reported under this record, or 0 */
 byte early;              /* the offset in the latest INFO on another connection */
 bool marked;             /* the reply has taken the path that the goal requires */
 
@@ -344,6 +347,12 @@ inline pass() {
 #define CURRENT ((seen & ~DATA(ROUTE)) == 0)
 #define STALE 128
 
+/* SY-30. The proxy also requires a link, but a replica can lose that, and its data, just after its reply. */
+#define ATTESTS(s) (queries && (s) != ROUTE && REPLICA(s) && (HAS(record[settled].running, s) || no_query_member) && \
+	(server[s].id == record[settled].id || no_query_id))
+#define QUERY(s) d_step { ATTESTS(s) -> attested[s] = OFFSET(s) + 1; printf("server %d reports offset %d\n", s, OFFSET(s)) }
+#define ATTESTED ((attested[0] > target) + (attested[1] > target) + (attested[2] > target) + (attested[3] > target))
+
 /* The reply to a write and a read just after it are the same here: both expose the master's data. */
 proctype proxy() {
 end:	do
@@ -378,6 +387,11 @@ end:	do
 	:: d_step { stage == ARRIVED && no_probe_connection && SERVING -> stage = MEASURED; target = early }
 	:: d_step { stage == MEASURED && target < committed && LEASED ->
 		CHECK(unreached, !(goal == 13 && reply != 0));
+		release(reply & ~STALE); CHECK(linearizable, reply < STALE); dropReply() }
+
+	:: QUERY(0) :: QUERY(1) :: QUERY(2) :: QUERY(3)
+	:: d_step { stage == MEASURED && ATTESTED >= record[settled].k && LEASED ->
+		CHECK(unreached, !(goal == 14 && reply != 0));
 		release(reply & ~STALE); CHECK(linearizable, reply < STALE); dropReply() }
 
 	:: d_step { no_read_barrier && LEASED && SERVING -> release(DATA(ROUTE)) }
@@ -476,6 +490,7 @@ inline change(newK) {
 /* The proxy keeps its reply if record e keeps the master and its replication ID, but discards every confirmation. A probe stays. */
 inline follow(e) {
 	IF(!no_forget_offset || record[e].id != record[settled].id, committed = 0);
+	for (i : 0 .. SERVERS - 1) { IF(!no_query_forget || record[e].id != record[settled].id, attested[i] = 0) }
 	if
 	:: holds && stage != 0 && (record[e].master == ROUTE && record[e].id == record[settled].id || no_lineage) ->
 		IF(!no_follow && !(probes && stage == MEASURED), stage = ARRIVED; target = 0);
@@ -565,6 +580,7 @@ init {
 		LOAD(changes); LOAD(stepwise); LOAD(overlap); LOAD(fsync_always); LOAD(as_master);
 		LOAD(rewrites); LOAD(older); LOAD(twin); LOAD(holds); LOAD(probes);
 		LOAD(no_probe_connection); LOAD(no_probe_id); LOAD(no_forget_offset);
+		LOAD(queries); LOAD(no_query_member); LOAD(no_query_id); LOAD(no_query_forget);
 		LOAD(check_durable); LOAD(check_available); LOAD(goal);
 		LOAD(no_barrier); LOAD(no_read_barrier); LOAD(no_barrier_order); LOAD(no_barrier_id); LOAD(no_member_check);
 		LOAD(no_freeze); LOAD(no_known_record); LOAD(no_fresh_info); LOAD(no_quorum); LOAD(no_required); LOAD(no_inherited_offset);

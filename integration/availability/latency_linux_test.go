@@ -14,7 +14,7 @@ import (
 	"gosentinel/internal/testkit/testbed"
 )
 
-func connectWriters(b *testing.B, m *site.Machines, from, master *site.Host, n int, direct bool) writers {
+func connectWriters(b testing.TB, m *site.Machines, from, master *site.Host, n int, direct bool) writers {
 	w, address := writers{commands: [][]string{{"SET", "key", "value"}}}, from.ProxyAddr
 	to := from
 	if direct {

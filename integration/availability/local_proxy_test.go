@@ -24,7 +24,7 @@ func BenchmarkLocalProxy(b *testing.B) {
 			connected := func(c *testbed.Client, err error) writers {
 				require.NoError(b, err)
 				b.Cleanup(func() { c.Close() })
-				return writers{[]*testbed.Client{c}, [][]string{{"GET", "key"}}}
+				return writers{clients: []*testbed.Client{c}, commands: [][]string{{"GET", "key"}}}
 			}
 			names := []string{"direct", "embedded proxy", "local proxy"}
 			paths := []writers{

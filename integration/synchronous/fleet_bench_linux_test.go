@@ -31,8 +31,8 @@ func cpuTime(b *testing.B, pid int) (total time.Duration) {
 	return total
 }
 
-// write keeps each client busy until stop is called.
-func write(b *testing.B, clients []*testbed.Client, pause time.Duration) (count *atomic.Int64, stop func()) {
+// write keeps each client busy until stop is called. Each write follows that number of reads.
+func write(b *testing.B, clients []*testbed.Client, pause time.Duration, reads int) (count *atomic.Int64, stop func()) {
 	var running sync.WaitGroup
 	var isOver atomic.Bool
 	count = new(atomic.Int64)
@@ -44,8 +44,12 @@ func write(b *testing.B, clients []*testbed.Client, pause time.Duration) (count 
 	for k, c := range clients {
 		time.Sleep(25 * time.Millisecond)
 		running.Go(func() {
-			for ; !isOver.Load(); time.Sleep(pause) {
-				if _, err := c.Do("SET", strconv.Itoa(k), "value"); err != nil {
+			for n := 0; !isOver.Load(); time.Sleep(pause) {
+				command := []string{"SET", strconv.Itoa(k), "value"}
+				if n++; n%(reads+1) != 0 {
+					command = []string{"GET", strconv.Itoa(k)}
+				}
+				if _, err := c.Do(command...); err != nil {
 					b.Error(err)
 					return
 				}
@@ -56,18 +60,23 @@ func write(b *testing.B, clients []*testbed.Client, pause time.Duration) (count 
 	return count, func() { isOver.Store(true); running.Wait() }
 }
 
+func startVersion(b *testing.B, version string) fleet {
+	f := fleet{site.Generate(b, fixture.Bed(b), site.Options{}), b}
+	if version == "release" {
+		commit, _ := fixture.LastRelease(b)
+		f.Bed.Programs.Ours = fixture.Released(b, commit)
+	}
+	f.Launch()
+	f.AwaitHealthy()
+	return f
+}
+
 // BenchmarkIdleFleet has 300 proxies, of which 30 have a client that writes once a second.
 func BenchmarkIdleFleet(b *testing.B) {
 	const proxies, busy, window = 300, 30, 20 * time.Second
 	for _, version := range []string{"current", "release"} {
 		b.Run(version, func(b *testing.B) {
-			f := fleet{site.Generate(b, fixture.Bed(b), site.Options{}), b}
-			if version == "release" {
-				commit, _ := fixture.LastRelease(b)
-				f.Bed.Programs.Ours = fixture.Released(b, commit)
-			}
-			f.Launch()
-			f.AwaitHealthy()
+			f := startVersion(b, version)
 			var clients []*testbed.Client
 			ports := []int{f.Bed.Port(), f.Bed.Port()} // a test has too few for one each
 			for k := range proxies {
@@ -76,7 +85,7 @@ func BenchmarkIdleFleet(b *testing.B) {
 				}
 				time.Sleep(100 * time.Millisecond) // their TLS handshakes share this machine with the servers
 			}
-			_, stop := write(b, clients, time.Second)
+			_, stop := write(b, clients, time.Second, 0)
 			defer stop()
 			time.Sleep(untilDormant)
 			master, others := f.Roles()
@@ -95,7 +104,7 @@ func BenchmarkIdleFleet(b *testing.B) {
 
 // BenchmarkSaturatedFleet spreads clients that send SET without a pause over the group's 3 proxies, or over 30 local ones.
 func BenchmarkSaturatedFleet(b *testing.B) {
-	const clientCount, window = 120, 5 * time.Second
+	const clientCount = 120
 	for _, isAsync := range []bool{false, true} {
 		for _, proxies := range []int{3, 30} {
 			b.Run(fmt.Sprintf("async=%t/proxies=%d", isAsync, proxies), func(b *testing.B) {
@@ -117,19 +126,39 @@ func BenchmarkSaturatedFleet(b *testing.B) {
 						clients = append(clients, connect())
 					}
 				}
-				master, _ := f.Roles()
-				server := int(master.Number("process_id"))
-				count, stop := write(b, clients, 0)
-				defer stop()
-				time.Sleep(time.Second)
-				cpuBefore, countBefore := cpuTime(b, server), count.Load()
-				for b.Loop() {
-					time.Sleep(window)
-				}
-				commands := float64(count.Load() - countBefore)
-				b.ReportMetric(float64((cpuTime(b, server)-cpuBefore).Microseconds())/commands, "master-µs/command")
-				b.ReportMetric(commands/b.Elapsed().Seconds(), "commands/s")
+				f.measureMaster(b, clients, 0)
 			})
 		}
+	}
+}
+
+func (f fleet) measureMaster(b *testing.B, clients []*testbed.Client, reads int) {
+	const window = 5 * time.Second
+	master, _ := f.Roles()
+	server := int(master.Number("process_id"))
+	count, stop := write(b, clients, 0, reads)
+	defer stop()
+	time.Sleep(time.Second)
+	cpuBefore, countBefore := cpuTime(b, server), count.Load()
+	for b.Loop() {
+		time.Sleep(window)
+	}
+	commands := float64(count.Load() - countBefore)
+	b.ReportMetric(float64((cpuTime(b, server)-cpuBefore).Microseconds())/commands, "master-µs/command")
+	b.ReportMetric(commands/b.Elapsed().Seconds(), "commands/s")
+}
+
+// BenchmarkReadingFleet has 30 local proxies with one client each, which sends 19 reads to each write without a pause.
+func BenchmarkReadingFleet(b *testing.B) {
+	for _, version := range []string{"current", "release"} {
+		b.Run(version, func(b *testing.B) {
+			f := startVersion(b, version)
+			var clients []*testbed.Client
+			port := f.Bed.Port()
+			for k := range 30 {
+				clients = append(clients, f.connect(f.addProxyAt(fmt.Sprint(f.Bed.IP(10+k), ":", port), f.password())))
+			}
+			f.measureMaster(b, clients, 19)
+		})
 	}
 }

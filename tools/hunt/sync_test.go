@@ -7,6 +7,15 @@ var syncDefects = []defect{
 	{name: "sync: a barrier needs no replica", rule: "SY-5", first: sim.SyncSeeds, edits: []edit{
 		{"internal/rules/syncrep/commit.go", "return acknowledged[len(acknowledged)-r.Replicas]", "return 1 << 62"},
 	}},
+	{name: "sync: a read trusts any offset of a replica", rule: "SY-", first: sim.SyncSeeds, edits: []edit{
+		{"internal/proxy/commit/replicas.go", "offsets[k] = info.Offset", "offsets[k] = b.queries.needed"},
+	}},
+	{name: "sync: a read trusts a replica that is not a member", rule: "SY-", first: sim.SyncSeeds, edits: []edit{
+		{"internal/proxy/commit/replicas.go", "k := b.record.MemberWith(runID) - 1", "k := max(b.record.MemberWith(runID)-1, 0)"},
+	}},
+	{name: "sync: a read needs one replica", rule: "SY-", first: sim.SyncSeeds, edits: []edit{
+		{"internal/proxy/commit/replicas.go", "len(sorted)-b.record.Replicas", "len(sorted)-1"},
+	}},
 	{name: "sync: one member too few is a quorum", rule: "SY-5", first: sim.SyncSeeds, edits: []edit{
 		{"internal/rules/syncrep/record.go", "return len(r.Members) - r.Replicas }", "return max(1, len(r.Members)-r.Replicas-1) }"},
 	}},
@@ -59,10 +68,10 @@ var syncDefects = []defect{
 		{"internal/proxy/engine/barrier_send.go", "probe = p\n\t}\n\tc.ask(", "probe = p\n\t}\n\tb.lines[0].conn.ask("},
 	}},
 	{name: "sync: a probe ignores the replication ID", test: "TestEarlyBarrierConfirmsNothing", in: "internal/proxy/engine", edits: []edit{
-		{"internal/proxy/commit/probe.go", "if b.observe(now, text, failed) {", "if b.observe(now, text, failed) || !failed {"},
+		{"internal/proxy/commit/probe.go", "if !b.observe(now, text, failed) {", "if !b.observe(now, text, failed) && failed {"},
 	}},
 	{name: "sync: acknowledged offsets outlast their record", test: "TestReplyIsConfirmedAgainUnderTheNextRecord", in: "internal/proxy/engine", edits: []edit{
-		{"internal/proxy/commit/barrier.go", "\tb.committed = -1\n", ""},
+		{"internal/proxy/commit/barrier.go", "b.committed, b.queries = -1, ", "b.queries = "},
 	}},
 	{name: "sync: confirmations outlast their record", test: "TestReplyIsConfirmedAgainUnderTheNextRecord", in: "internal/proxy/engine", edits: []edit{
 		{"internal/proxy/commit/barrier.go", "b.confirmed, b.targets = 0, b.targets[:0]", "b.targets = b.targets[:0]"},

@@ -44,14 +44,15 @@ type Barrier struct {
 	notBefore time.Duration
 	fruitless int // barriers in a row that confirmed nothing
 
-	committed  int64         // the highest offset that the members have acknowledged under record, or -1
+	committed  int64         // the highest offset that k members are known to have under record, or -1
 	advancedAt time.Duration // when that last changed
 	threaded   bool          // the master serves a replica from an I/O thread
 
-	window window
-	timing timing
-	health health
-	info   replication.Info
+	queries queries
+	window  window
+	timing  timing
+	health  health
+	info    replication.Info
 }
 
 // target is the offset that a barrier needs.
@@ -91,15 +92,15 @@ func (b *Barrier) Follow(record *syncrep.Record) {
 	}
 	b.record, b.commands = *record, barrierCommands(record.Replicas, cmp.Or(b.Timeout, defaultTimeout))
 	b.confirmed, b.targets = 0, b.targets[:0]
-	b.committed = -1
+	b.committed, b.queries = -1, newQueries(max(len(record.Members)-1, 0))
 	b.health.checkedAt = 0
 }
 
 // Request makes a barrier Pending.
 func (b *Barrier) Request() { b.wanted = true }
 
-// Await returns the ticket for a reply that has just arrived. If a probe follows its command, a barrier
-// has already left with that, and the ticket is only a fallback.
+// Await returns the ticket for a reply that has just arrived. If a probe follows its command, the
+// ticket is only a fallback.
 func (b *Barrier) Await(p *Probe) Ticket {
 	b.wanted = b.wanted || p == nil
 	b.timing.replies++
@@ -172,10 +173,16 @@ func (b *Barrier) observe(now time.Duration, text string, failed bool) (served b
 	if failed || !b.record.On() || !b.record.Serves(&b.info) {
 		return false
 	}
-	committed := b.record.Committed(text)
-	if committed > b.committed {
-		b.committed, b.advancedAt = committed, now
+	b.commit(now, b.record.Committed(text))
+	return true
+}
+
+// commit notes that k member replicas have an offset, and reports whether that is new.
+func (b *Barrier) commit(now time.Duration, offset int64) (advanced bool) {
+	if offset <= b.committed {
+		return false
 	}
+	b.committed, b.advancedAt = offset, now
 	return true
 }
 

@@ -16,16 +16,34 @@ var InfoCommand = []string{"INFO", "replication"}
 type Probe struct {
 	replID string
 	offset int64
+
+	sentAt   time.Duration
+	isAlone  bool // it follows a read, and no barrier leaves with it (SY-30)
+	hasReply bool
+}
+
+// NewProbe returns the probe for an InfoCommand that the caller sends now.
+func (b *Barrier) NewProbe(now time.Duration, isAlone bool) *Probe {
+	if isAlone {
+		b.timing.endBatch()
+	}
+	return &Probe{sentAt: now, isAlone: isAlone}
 }
 
 // Measure takes the reply to a probe. After an error, its commands wait for their tickets.
 func (b *Barrier) Measure(p *Probe, now time.Duration, text string, failed bool) {
-	if b.observe(now, text, failed) {
-		*p = Probe{b.record.ReplID, b.info.MasterOffset}
+	p.hasReply = true
+	if !b.observe(now, text, failed) {
+		return
+	}
+	p.replID, p.offset = b.record.ReplID, b.info.MasterOffset
+	b.timing.toMaster = lowerFloor(b.timing.toMaster, now-p.sentAt)
+	if p.isAlone {
+		b.queries.needed = max(b.queries.needed, p.offset)
 	}
 }
 
-// Covers reports whether the members have acknowledged the offset of a probe, which may be nil.
+// Covers reports whether k members are known to have the offset of a probe, which may be nil.
 func (b *Barrier) Covers(p *Probe) bool {
 	if p == nil || !b.record.On() {
 		return false

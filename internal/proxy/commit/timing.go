@@ -25,23 +25,42 @@ type timing struct {
 	beganAt time.Duration // of the newest barrier
 	// took is the time of the last barrier to finish, and floor estimates the network's share of it.
 	took, floor time.Duration
-	// replies have arrived since the newest barrier began, and batch is the recent peak of that number.
+	// toMaster is the same estimate for a probe.
+	toMaster time.Duration
+	// replies have arrived since the newest barrier or read's probe left, and batch is the recent peak of that number.
 	replies, batch int
 }
 
-// begin lowers batch gradually, because many clients also produce an occasional small one.
 func (t *timing) begin(now time.Duration) {
 	t.beganAt = now
+	t.endBatch()
+}
+
+// endBatch lowers batch gradually, because many clients also produce an occasional small one.
+func (t *timing) endBatch() {
 	t.batch = max(min(t.replies, maxBatch), t.batch-1)
 	t.replies = 0
 }
 
-func (t *timing) finish(took time.Duration) {
-	if t.floor == 0 {
-		t.floor = took
+func (t *timing) finish(took time.Duration) { t.took, t.floor = took, lowerFloor(t.floor, took) }
+
+// lowerFloor follows a shorter time immediately, and a longer one slowly.
+func lowerFloor(floor, took time.Duration) time.Duration {
+	if floor == 0 {
+		return took
 	}
-	t.took, t.floor = took, min(took, t.floor+(took-t.floor)/floorInertia)
+	return min(took, floor+(took-floor)/floorInertia)
 }
+
+// prefersQueries is false for a proxy that is over twice as far from the master as the replicas are.
+// A barrier that leaves with its read costs it little, and a query could double the read's time.
+func (t *timing) prefersQueries() bool {
+	toReplicas := t.floor - t.toMaster
+	return t.toMaster < nearby || t.toMaster <= 2*toReplicas
+}
+
+// queryTimeout covers a probe and a query. No replica is farther away than a barrier travels.
+func (t *timing) queryTimeout() time.Duration { return 2*t.floor + retryPause }
 
 // nextOverlap spreads barriers evenly. In a nearby group, one overlaps only another that is late.
 func (t *timing) nextOverlap() time.Duration {

@@ -18,6 +18,8 @@ type Sync struct {
 	Record  syncrep.Record // not On while no Sentinel has granted a lease under one
 	Lineage commit.Lineage
 	Reason  string // why the Sentinels grant no lease, if they have said so
+	// Replicas are the members whose addresses are known, except the master.
+	Replicas []Replica
 	// User and Password are the proxy's own login to the server.
 	User, Password string
 }
@@ -25,7 +27,8 @@ type Sync struct {
 // barrier is a worker's group commit for one node.
 type barrier struct {
 	commit.Barrier
-	lines [commit.MaxFlights]barrierLine
+	lines   [commit.MaxFlights]barrierLine
+	members []*member
 	// growAt is the earliest time to open a line after the first.
 	growAt time.Duration
 	held   []*session    // their first reply waits for a barrier

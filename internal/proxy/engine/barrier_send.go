@@ -46,6 +46,8 @@ func (w *worker) runBarriers() {
 		if u.Sync.Record.On() {
 			u.dropClosedLines()
 			u.pollHealth()
+			u.eachSharedConn((*conn).probeReads)
+			u.queryMembers()
 			u.runBarrier()
 			u.wakeMaster()
 		}
@@ -72,7 +74,7 @@ func (u *upstream) pollHealth() {
 
 func (u *upstream) runBarrier() {
 	w, b := u.worker, &u.barrier
-	if !b.Pending(len(b.held) > 0) {
+	if !b.Pending(u.holdsForBarrier()) {
 		return
 	}
 	if w.now < b.NotBefore() || u.gathering() {
@@ -110,16 +112,35 @@ func (c *conn) takesProbes() bool {
 	return c.lane < barrierLane && !c.pool.probeDenied && c.upstream.barrier.LeavesEarly()
 }
 
+// expectProbe arranges the confirmation of a command that is about to be sent on c.
+func (c *conn) expectProbe(r *request) {
+	c.needsProbe = true
+	if !r.writes && c.upstream.readsAlone() {
+		c.hasLoneRead = true
+		return
+	}
+	c.upstream.barrier.Request()
+}
+
+// probeReads does not wait for a barrier to leave, because the reads may need none.
+func (c *conn) probeReads() {
+	if c.hasLoneRead {
+		c.probe()
+	}
+}
+
 // probe follows the commands in flight that have no probe yet.
 func (c *conn) probe() {
 	if !c.needsProbe {
 		return
 	}
-	c.needsProbe = false
+	isAlone := c.hasLoneRead
+	c.needsProbe, c.hasLoneRead = false, false
 	if c.idle() || c.closeBy > 0 {
 		return
 	}
-	p, b := &commit.Probe{}, &c.upstream.barrier
+	b := &c.upstream.barrier
+	p := b.NewProbe(c.worker.now, isAlone)
 	for k := len(c.pending) - 1; k >= c.head && c.pending[k].probe == nil; k-- {
 		c.pending[k].probe = p
 	}

@@ -205,8 +205,7 @@ func (s *session) transmit(c *conn, r *request) {
 	r.conn, r.sentAt, r.asking = c, w.now, false
 	r.probe = nil
 	if r.exposesData(c.upstream) && c.takesProbes() {
-		c.needsProbe = true
-		c.upstream.barrier.Request()
+		c.expectProbe(r)
 	}
 	if !r.fixed {
 		r.target = nil

@@ -213,7 +213,8 @@ func runIDOf(info resp.Value) (id string, found bool) {
 }
 
 func (u *upstream) wrongRunID(v resp.Value) string {
-	if id, found := runIDOf(v); found && len(u.RunIDs) > 0 && !slices.Contains(u.RunIDs, id) {
+	// A replica's offset confirms reads, so its check is never skipped.
+	if id, found := runIDOf(v); (found || u.isMember) && len(u.RunIDs) > 0 && !slices.Contains(u.RunIDs, id) {
 		return "the server's run ID " + id + " is not the one that the Sentinels report"
 	}
 	return ""

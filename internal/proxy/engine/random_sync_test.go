@@ -21,6 +21,9 @@ func (r *randomRun) addServer() *server {
 	if r.synchronous {
 		s.synchronize().stream.waitBlocks = true
 	}
+	if r.synchronous && r.queriesReplicas {
+		s.serveReplicas()
+	}
 	return s
 }
 

@@ -32,6 +32,8 @@ type server struct {
 	keepHalfClosed bool
 	// stream is nil unless the server is a master in synchronous mode.
 	stream *stream
+	// replica is nil unless the server is a replica of such a master.
+	replica *streamReplica
 
 	down     atomic.Bool
 	dials    atomic.Int64
@@ -280,6 +282,8 @@ func (c *serverConn) execute(received *call) string {
 		return c.subscribe(name, args[1:])
 	case c.server.stream != nil && isBarrierCommand(received.text):
 		return c.server.stream.receive(received)
+	case c.server.replica != nil && received.text == barrierInfo && !c.server.replica.of.waitBlocks:
+		return c.server.replica.info()
 	case received.text == "WAIT 0 0":
 		return integer(0)
 	case received.text == "WAIT 1024 100": // only a WAIT that blocks makes the replica report

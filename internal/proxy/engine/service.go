@@ -32,6 +32,9 @@ func (e *Engine) Service() (sample service.Sample) {
 			lastErrorAt, sample.LastError, sample.LastServer = w.unserved.at, w.unserved.reply, w.unserved.server
 		}
 		for _, c := range w.conns {
+			if c.upstream.isMember {
+				continue
+			}
 			if wait := c.waitForReply(); wait > longestWait {
 				longestWait, slowest = wait, c.upstream.Name
 			}

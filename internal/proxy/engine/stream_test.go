@@ -31,6 +31,11 @@ type streamReplica struct {
 	acknowledged int64
 	member       bool
 	stalled      bool // it ignores requests for an acknowledgement
+
+	// The rest is set by serveReplicas.
+	server  *server
+	of      *stream
+	applied int64 // its own offset at the latest query
 }
 
 // synchronize makes s a synchronous master with k = 1. Only its first replica is a member.
@@ -50,14 +55,18 @@ func (s *server) changeMembers(members ...int) {
 // syncMode returns what the Sentinels report about s.
 func (s *server) syncMode() *engine.Sync {
 	record := syncrep.Record{Epoch: s.epoch, Replicas: s.stream.k, ReplID: s.stream.replID, Members: []syncrep.Member{{RunID: "master"}}}
+	var replicas []engine.Replica
 	for i, r := range s.stream.replicas {
 		if r.member {
 			member := syncrep.Member{RunID: fmt.Sprint("replica", i)}
+			if r.server != nil {
+				member.RunID, replicas = r.server.addr, append(replicas, r.forEngine())
+			}
 			member.Addr.Host, member.Addr.Port = replicaHost, firstPort+i
 			record.Members = append(record.Members, member)
 		}
 	}
-	return &engine.Sync{Record: record, Lineage: commit.Lineage{Addr: s.addr, ReplID: record.ReplID}}
+	return &engine.Sync{Record: record, Replicas: replicas, Lineage: commit.Lineage{Addr: s.addr, ReplID: record.ReplID}}
 }
 
 func (st *stream) write() {
@@ -65,12 +74,12 @@ func (st *stream) write() {
 	st.lastWrite = st.offset
 }
 
-// committed returns the offset that k members have acknowledged.
+// committed returns the offset that k members have.
 func (st *stream) committed() int64 {
 	var offsets []int64
 	for _, r := range st.replicas {
 		if r.member {
-			offsets = append(offsets, r.acknowledged)
+			offsets = append(offsets, max(r.acknowledged, r.applied))
 		}
 	}
 	slices.Sort(offsets)

@@ -189,6 +189,9 @@ func (l *loop) publish(ctx context.Context) {
 	lease := l.byHand.limit(l.shown)
 	master := engine.MasterNode(lease, l.master.Addr)
 	master.Sync = l.syncMode(&lease)
+	if master.Sync != nil {
+		master.Sync.Replicas = l.memberReplicas(ctx, &master.Sync.Record)
+	}
 	master.Addr = l.resolveMaster(ctx, &master)
 	master.ReadsEnd = l.readsEnd(ctx, &master)
 	if master = l.identify(master); lease.Round != l.round || !reflect.DeepEqual(master, l.master) {

@@ -1,6 +1,8 @@
 package proxyd
 
 import (
+	"context"
+
 	"gosentinel/guard"
 	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/rules/syncrep"
@@ -23,6 +25,34 @@ func (l *loop) syncMode(lease *guard.Lease) *engine.Sync {
 	}
 	sync.Lineage = sync.Lineage.Next(lease.Route.Addr, &sync.Record)
 	return sync
+}
+
+// memberReplicas uses the addresses that the Sentinels announce, because those in the record are the master's view.
+//
+// Rule: SY-30.
+func (l *loop) memberReplicas(ctx context.Context, record *syncrep.Record) (replicas []engine.Replica) {
+	if !record.On() {
+		return nil
+	}
+	for _, m := range record.Members[1:] {
+		name := l.announcedAddress(m.RunID)
+		if addr := l.resolver.prefetch(ctx, name, m.RunID); addr.IsValid() {
+			replicas = append(replicas, engine.Replica{RunID: m.RunID, Name: name, Addr: addr})
+		}
+	}
+	return replicas
+}
+
+// announcedAddress returns the address of the replica with a run ID, or "".
+func (l *loop) announcedAddress(runID string) (found string) {
+	for _, s := range l.sentinels {
+		for addr, id := range s.servers.runIDs { // in any order: the greatest is sought
+			if id == runID {
+				found = max(found, addr)
+			}
+		}
+	}
+	return found
 }
 
 // logSync logs when the mode begins or ends.

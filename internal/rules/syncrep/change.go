@@ -99,7 +99,7 @@ func (r *Record) admit(s *Server, master *replication.Info) {
 	if (s.StaleFile || s.Incomplete) && !r.HasProcess(m.RunID) {
 		return
 	}
-	process, address := r.memberWith(m.RunID), r.MemberAt(m.Addr)
+	process, address := r.MemberWith(m.RunID), r.MemberAt(m.Addr)
 	switch streaming := process > 0 && r.Members[process].streamsFrom(master); {
 	case streaming && address > 0 && address != process:
 		// The server has two addresses, and its former process is still a member under this one.

@@ -232,7 +232,7 @@ func (r *Record) Promoted(epoch uint64, s *Server, required int64) Record {
 	case required >= 0:
 		next.Inherited = replication.Position{ReplID: r.ReplID, Offset: required}
 	}
-	same := r.memberWith(master.RunID)
+	same := r.MemberWith(master.RunID)
 	if same < 0 {
 		same = r.MemberAt(master.Addr)
 	}

@@ -69,7 +69,7 @@ func (r *Record) MemberAt(addr replication.Addr) int {
 }
 
 // HasProcess reports whether the process with a run ID is a member.
-func (r *Record) HasProcess(runID string) bool { return r.memberWith(runID) >= 0 }
+func (r *Record) HasProcess(runID string) bool { return r.MemberWith(runID) >= 0 }
 
 // indexAt finds an address by its host before it tries the IP, because named hosts can exchange
 // their IPs when they restart.
@@ -81,7 +81,8 @@ func indexAt[T any](list []T, addr replication.Addr, addrOf func(T) replication.
 	return slices.IndexFunc(list, func(x T) bool { return addrOf(x).Same(addr) })
 }
 
-func (r *Record) memberWith(runID string) int {
+// MemberWith returns the index of the member with a run ID, or -1.
+func (r *Record) MemberWith(runID string) int {
 	return slices.IndexFunc(r.Members, func(m Member) bool { return m.RunID == runID })
 }
 
@@ -133,7 +134,7 @@ func Parse(text string) (Record, error) {
 	r := Record{Epoch: epoch, Replicas: k, ReplID: words[2], Inherited: replication.Position{ReplID: id, Offset: int64(offset)}}
 	for n, word := range words[4:] {
 		m, ok := parseMember(word)
-		if !ok || r.memberWith(m.RunID) >= 0 {
+		if !ok || r.MemberWith(m.RunID) >= 0 {
 			return Record{}, fmt.Errorf("member %d is malformed or repeated", n+1)
 		}
 		r.Members = append(r.Members, m)

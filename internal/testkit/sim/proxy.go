@@ -26,11 +26,12 @@ type Proxy struct {
 	rng   *rng.Rand
 	rate  int64 // what its clock makes of a thousand
 
-	supportsSync bool // see AddSyncProxy
-	recordText   string
-	record       syncrep.Record
-	lineage      commit.Lineage
-	retryAt      time.Duration // see retryBarrier
+	supportsSync    bool // see AddSyncProxy
+	queriesReplicas bool // otherwise it cannot reach them, and each read needs a barrier
+	recordText      string
+	record          syncrep.Record
+	lineage         commit.Lineage
+	retryAt         time.Duration // see retryBarrier
 
 	sources []*source
 	sendAt  time.Duration // when the last thing that it has to send leaves
@@ -251,6 +252,11 @@ func (p *Proxy) leave() {
 		if c := p.backend.barrier.c; c != nil {
 			c.hangup(0)
 		}
+		for _, l := range p.backend.barrier.replicas {
+			if l.c != nil {
+				l.c.hangup(0)
+			}
+		}
 		p.backend = nil
 	}
 }
@@ -287,6 +293,10 @@ func (p *Proxy) handle(c *conn, _ int, m msg) {
 	case *barrier:
 		if p.backend != nil && &p.backend.barrier == user && user.c == c {
 			p.fromBarrier(user, &m)
+		}
+	case *replicaLine:
+		if p.backend != nil && slices.Contains(p.backend.barrier.replicas, user) && user.c == c {
+			p.fromReplica(&p.backend.barrier, user, &m)
 		}
 	}
 }

@@ -19,7 +19,9 @@ type barrier struct {
 	flight   commit.Flight
 	c        *conn
 	up       bool
-	commands []*operation // sent and not yet released, oldest first
+	commands []*operation    // sent and not yet released, oldest first
+	probes   []*commit.Probe // in flight
+	replicas []*replicaLine
 }
 
 // operation is a client's read or write.
@@ -27,6 +29,7 @@ type operation struct {
 	id     uint64
 	read   bool
 	ticket commit.Ticket // of the barrier that covers its reply; 0 until that has arrived
+	probe  *commit.Probe // nil unless it is a read that may need no barrier
 	sentAt time.Duration
 	// seen is the last write that any client had seen when it was sent, at position seenCount.
 	seen      uint64
@@ -61,10 +64,17 @@ func (p *Proxy) sendOperation(b *backend) {
 		name = "GET" // the last argument only identifies it to the checker
 	}
 	b.c.send(0, msg{kind: msgRequest, tag: sentinel.Tag(op.id), cmds: [][]string{{name, "k", strconv.FormatUint(op.id, 10)}}})
+	if op.read && p.queriesReplicas {
+		p.probeRead(b, op)
+	}
 }
 
 // holdReply keeps a reply until the next barrier has confirmed it.
 func (p *Proxy) holdReply(b *backend, m *msg) {
+	if uint64(m.tag)&probeTag != 0 {
+		p.measure(&b.barrier, m)
+		return
+	}
 	if m.value.Kind == resp.Error {
 		p.leave()
 		p.confirm()
@@ -72,7 +82,7 @@ func (p *Proxy) holdReply(b *backend, m *msg) {
 	}
 	at := slices.IndexFunc(b.barrier.commands, func(op *operation) bool { return op.id == uint64(m.tag) })
 	op := b.barrier.commands[at]
-	op.ticket = b.barrier.Await(nil)
+	op.ticket = b.barrier.Await(op.probe)
 	p.releaseLater()
 }
 
@@ -132,14 +142,13 @@ func (p *Proxy) mayRelease(g *barrier, op *operation) bool {
 	if op.ticket == 0 || !p.lease.Sync.On {
 		return op.ticket != 0 && p.leases()
 	}
-	return g.Release(op.ticket, nil, p.leases()) == commit.Pass
+	return g.Release(op.ticket, op.probe, p.leases()) == commit.Pass
 }
 
 func (p *Proxy) runBarrier(b *backend) {
 	g := &b.barrier
-	held := slices.ContainsFunc(g.commands, func(op *operation) bool {
-		return op.ticket != 0 && g.Release(op.ticket, nil, true) == commit.AwaitBarrier
-	})
+	p.queryReplicas(g)
+	held := slices.ContainsFunc(g.commands, func(op *operation) bool { return p.needsBarrier(g, op) })
 	switch {
 	case g.flight.Active(), !g.Pending(held):
 	case p.clock() < g.NotBefore():

@@ -113,7 +113,7 @@ func (p *Plan) makeSync(w *World) {
 		w.AddSentinel(SentinelOptions{Name: fmt.Sprintf("s%d", k+1), Addr: Addr{fmt.Sprintf("10.0.9.%d", k+1), conf.DefaultPort}, Boot: st, Make: p.Core})
 	}
 	for k := range p.Proxies {
-		w.AddSyncProxy(syncGroup, fmt.Sprintf("10.0.7.%d", k+1), p.Seed+uint64(k))
+		w.AddSyncProxy(syncGroup, fmt.Sprintf("10.0.7.%d", k+1), p.Seed+uint64(k)).queriesReplicas = (p.Seed+uint64(k))%4 != 0
 	}
 }
 

@@ -1,0 +1,79 @@
+package commit
+
+import (
+	"slices"
+	"time"
+
+	"gosentinel/replication"
+)
+
+// A read needs no barrier if the members are known to have the offset of its probe. Acknowledgements
+// rarely show that, because each WAIT moves the master's offset past them. A replica's own INFO does
+// show it, and adds nothing to the replication stream, so the following reads wait for no replica.
+//
+// Rule: SY-30.
+
+// queries is the state of the queries to the member replicas, under one record.
+type queries struct {
+	offsets []int64 // that each replica has reported, in the order of the record; -1 if it has not
+	needed  int64   // the highest offset of a read's probe
+	asked   int64   // what needed was at the latest query
+}
+
+func newQueries(replicas int) queries {
+	return queries{offsets: slices.Repeat([]int64{-1}, replicas), needed: -1, asked: -1}
+}
+
+// Query identifies an InfoCommand that was sent to a replica. It is the epoch of the record at that time.
+type Query uint64
+
+// ReadsAlone reports whether a read should leave with only a probe. reachable is the number of
+// member replicas that the caller can query.
+func (b *Barrier) ReadsAlone(reachable int) bool {
+	return b.record.On() && reachable >= b.record.Replicas && b.timing.prefersQueries()
+}
+
+// QueryDue reports whether a read waits for an offset about which the replicas have not been queried.
+// If so, the caller sends InfoCommand to each member replica, and passes the replies to Attest.
+func (b *Barrier) QueryDue() (q Query, isDue bool) {
+	if b.queries.needed <= max(b.committed, b.queries.asked) {
+		return 0, false
+	}
+	b.queries.asked = b.queries.needed
+	return Query(b.record.Epoch), true
+}
+
+// Attest takes a replica's reply to a query. The caller must have read runID on the same connection.
+// It reports whether that has confirmed a higher offset.
+func (b *Barrier) Attest(q Query, runID string, now time.Duration, text string) (advanced bool) {
+	// A confirmation holds only under the record under which it was requested.
+	if !b.record.On() || q != Query(b.record.Epoch) {
+		return false
+	}
+	// A leader reads the offsets of members only.
+	k := b.record.MemberWith(runID) - 1
+	if k < 0 {
+		return false
+	}
+	// Without a link, the replica may have discarded its data for a full sync and still report its offset.
+	info := replication.ParseInfo([]byte(text))
+	if info.Role != replication.Replica || !info.LinkUp {
+		return false
+	}
+	// The offsets of another history say nothing about this master's writes.
+	if info.ReplID != b.record.ReplID {
+		return false
+	}
+	b.queries.offsets[k] = info.Offset
+	sorted := slices.Sorted(slices.Values(b.queries.offsets))
+	return b.commit(now, sorted[len(sorted)-b.record.Replicas])
+}
+
+// BarrierAt returns when a held reply with this probe, which may be nil, needs a barrier. querying says
+// that a responsive replica has a query in flight.
+func (b *Barrier) BarrierAt(p *Probe, querying bool) time.Duration {
+	if p == nil || !p.isAlone || (p.hasReply && !querying) {
+		return 0
+	}
+	return p.sentAt + b.timing.queryTimeout()
+}
