@@ -7,13 +7,13 @@ var syncDefects = []defect{
 	{name: "sync: a barrier needs no replica", rule: "SY-5", first: sim.SyncSeeds, edits: []edit{
 		{"internal/rules/syncrep/commit.go", "return acknowledged[len(acknowledged)-r.Replicas]", "return 1 << 62"},
 	}},
-	{name: "sync: a read trusts any offset of a replica", rule: "SY-", first: sim.SyncSeeds, edits: []edit{
+	{name: "sync: a read trusts any offset of a replica", transcript: "sync-reads.txt", shows: `BROKEN .* SY-5: `, edits: []edit{
 		{"internal/proxy/commit/replicas.go", "offsets[k] = info.Offset", "offsets[k] = b.queries.needed"},
 	}},
-	{name: "sync: a read trusts a replica that is not a member", rule: "SY-", first: sim.SyncSeeds, edits: []edit{
+	{name: "sync: a read trusts a replica that is not a member", test: "TestWhichReplicaConfirmsARead", edits: []edit{
 		{"internal/proxy/commit/replicas.go", "k := b.record.MemberWith(runID) - 1", "k := max(b.record.MemberWith(runID)-1, 0)"},
 	}},
-	{name: "sync: a read needs one replica", rule: "SY-", first: sim.SyncSeeds, edits: []edit{
+	{name: "sync: a read needs one replica", transcript: "sync-reads.txt", shows: `BROKEN .* SY-5: `, edits: []edit{
 		{"internal/proxy/commit/replicas.go", "len(sorted)-b.record.Replicas", "len(sorted)-1"},
 	}},
 	{name: "sync: one member too few is a quorum", rule: "SY-5", first: sim.SyncSeeds, edits: []edit{

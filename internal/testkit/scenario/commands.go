@@ -403,6 +403,9 @@ func (r *runner) proxies(c *command) {
 	if old := c.flag("old"); r.synchronous() && !old {
 		add = r.w.AddSyncProxy
 	}
+	if c.flag("reads") {
+		add = r.w.AddReadingProxy
+	}
 	if !c.want(2, 2) {
 		return
 	}

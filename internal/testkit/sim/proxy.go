@@ -28,6 +28,7 @@ type Proxy struct {
 
 	supportsSync    bool // see AddSyncProxy
 	queriesReplicas bool // otherwise it cannot reach them, and each read needs a barrier
+	onlyReads       bool
 	recordText      string
 	record          syncrep.Record
 	lineage         commit.Lineage

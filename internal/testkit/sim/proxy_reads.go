@@ -28,6 +28,13 @@ type replicaLine struct {
 
 func (l *replicaLine) isQuerying() bool { return len(l.queries) > 0 }
 
+// AddReadingProxy is AddSyncProxy for a proxy that queries the replicas, and whose clients only read.
+func (w *World) AddReadingProxy(group, ip string, seed uint64) *Proxy {
+	p := w.AddSyncProxy(group, ip, seed)
+	p.queriesReplicas, p.onlyReads = true, true
+	return p
+}
+
 // probeRead follows a read that has just been sent, if enough replicas can confirm it.
 func (p *Proxy) probeRead(b *backend, op *operation) {
 	g := &b.barrier

@@ -55,7 +55,7 @@ func (p *Proxy) sendOperation(b *backend) {
 		p.runBarrier(b)
 		return
 	}
-	op := &operation{id: p.rng.Uint64() >> 1, read: p.rng.Chance(0.3), sentAt: p.w.now}
+	op := &operation{id: p.rng.Uint64() >> 1, read: p.onlyReads || p.rng.Chance(0.3), sentAt: p.w.now}
 	p.w.check.sync.begins(op)
 	b.open++
 	b.barrier.commands = append(b.barrier.commands, op)
@@ -124,9 +124,14 @@ func (p *Proxy) release() {
 		return
 	}
 	g, before := &b.barrier, b.open
-	for len(g.commands) > 0 && p.mayRelease(g, g.commands[0]) {
-		op := g.commands[0]
-		g.commands, b.open, b.since = g.commands[1:], b.open-1, p.w.now
+	for k := 0; k < len(g.commands); {
+		op := g.commands[k]
+		// A read with a probe can overtake the commands of other clients.
+		if (k > 0 && op.probe == nil) || !p.mayRelease(g, op) {
+			k++
+			continue
+		}
+		g.commands, b.open, b.since = slices.Delete(g.commands, k, k+1), b.open-1, p.w.now
 		if !op.read {
 			p.pass(kept{op.id, b.route})
 		}
