@@ -139,6 +139,7 @@ func (f fleet) measureMaster(b *testing.B, clients []*testbed.Client, reads int)
 	count, stop := write(b, clients, 0, reads)
 	defer stop()
 	time.Sleep(time.Second)
+	master.Admin("CONFIG", "RESETSTAT")
 	cpuBefore, countBefore := cpuTime(b, server), count.Load()
 	for b.Loop() {
 		time.Sleep(window)
@@ -146,6 +147,10 @@ func (f fleet) measureMaster(b *testing.B, clients []*testbed.Client, reads int)
 	commands := float64(count.Load() - countBefore)
 	b.ReportMetric(float64((cpuTime(b, server)-cpuBefore).Microseconds())/commands, "master-µs/command")
 	b.ReportMetric(commands/b.Elapsed().Seconds(), "commands/s")
+	_, calls, _ := strings.Cut(master.Admin("INFO", "commandstats").Str, "cmdstat_wait:calls=")
+	calls, _, _ = strings.Cut(calls, ",")
+	barriers, _ := strconv.ParseFloat(calls, 64) // 0 in an asynchronous group
+	b.ReportMetric(barriers/commands, "barriers/command")
 }
 
 // BenchmarkReadingFleet has 30 local proxies with one client each, which sends 19 reads to each write without a pause.

@@ -37,7 +37,7 @@ func (b *Barrier) Measure(p *Probe, now time.Duration, text string, failed bool)
 		return
 	}
 	p.replID, p.offset = b.record.ReplID, b.info.MasterOffset
-	b.timing.toMaster = lowerFloor(b.timing.toMaster, now-p.sentAt)
+	b.timing.probed(now - p.sentAt)
 	if p.isAlone {
 		b.queries.needed = max(b.queries.needed, p.offset)
 	}

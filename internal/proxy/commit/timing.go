@@ -1,6 +1,9 @@
 package commit
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Early and overlapping barriers save round trips, but each covers fewer commands. This file decides
 // when the round trips matter more than that CPU time. Safety does not depend on it.
@@ -25,7 +28,7 @@ type timing struct {
 	beganAt time.Duration // of the newest barrier
 	// took is the time of the last barrier to finish, and floor estimates the network's share of it.
 	took, floor time.Duration
-	// toMaster is the same estimate for a probe.
+	// toMaster is the shortest time of a probe. It never rises, because a busy master is not a distant one.
 	toMaster time.Duration
 	// replies have arrived since the newest barrier or read's probe left, and batch is the recent peak of that number.
 	replies, batch int
@@ -42,15 +45,14 @@ func (t *timing) endBatch() {
 	t.replies = 0
 }
 
-func (t *timing) finish(took time.Duration) { t.took, t.floor = took, lowerFloor(t.floor, took) }
-
-// lowerFloor follows a shorter time immediately, and a longer one slowly.
-func lowerFloor(floor, took time.Duration) time.Duration {
-	if floor == 0 {
-		return took
+func (t *timing) finish(took time.Duration) {
+	if t.floor == 0 {
+		t.floor = took
 	}
-	return min(took, floor+(took-floor)/floorInertia)
+	t.took, t.floor = took, min(took, t.floor+(took-t.floor)/floorInertia)
 }
+
+func (t *timing) probed(took time.Duration) { t.toMaster = min(cmp.Or(t.toMaster, took), took) }
 
 // prefersQueries is false for a proxy that is over twice as far from the master as the replicas are.
 // A barrier that leaves with its read costs it little, and a query could double the read's time.
