@@ -18,7 +18,11 @@ type queries struct {
 	offsets []int64 // that each replica has reported, in the order of the record; -1 if it has not
 	needed  int64   // the highest offset of a read's probe
 	asked   int64   // what needed was at the latest query
+	repeats int     // of that query
 }
+
+// maxRepeats allows for a query that overtakes the replication stream. A replica that is further behind gets a barrier.
+const maxRepeats = 2
 
 func newQueries(replicas int) queries {
 	return queries{offsets: slices.Repeat([]int64{-1}, replicas), needed: -1, asked: -1}
@@ -33,13 +37,20 @@ func (b *Barrier) ReadsAlone(reachable int) bool {
 	return b.record.On() && reachable >= b.record.Replicas && b.timing.prefersQueries()
 }
 
-// QueryDue reports whether a read waits for an offset about which the replicas have not been queried.
-// If so, the caller sends InfoCommand to each member replica, and passes the replies to Attest.
-func (b *Barrier) QueryDue() (q Query, isDue bool) {
-	if b.queries.needed <= max(b.committed, b.queries.asked) {
+// QueryDue reports whether the caller should send InfoCommand to each member replica, and pass the
+// replies to Attest. querying says that a responsive replica has a query in flight.
+func (b *Barrier) QueryDue(querying bool) (q Query, isDue bool) {
+	s := &b.queries
+	switch {
+	case s.needed <= b.committed:
 		return 0, false
+	case s.needed > s.asked:
+		s.asked, s.repeats = s.needed, 0
+	case querying, s.repeats == maxRepeats:
+		return 0, false
+	default:
+		s.repeats++
 	}
-	b.queries.asked = b.queries.needed
 	return Query(b.record.Epoch), true
 }
 
@@ -69,8 +80,7 @@ func (b *Barrier) Attest(q Query, runID string, now time.Duration, text string) 
 	return b.commit(now, sorted[len(sorted)-b.record.Replicas])
 }
 
-// BarrierAt returns when a held reply with this probe, which may be nil, needs a barrier. querying says
-// that a responsive replica has a query in flight.
+// BarrierAt returns when a held reply with this probe, which may be nil, needs a barrier.
 func (b *Barrier) BarrierAt(p *Probe, querying bool) time.Duration {
 	if p == nil || !p.isAlone || (p.hasReply && !querying) {
 		return 0

@@ -22,7 +22,7 @@ func (g *group) read() *Probe {
 }
 
 func (g *group) query() Query {
-	q, isDue := g.QueryDue()
+	q, isDue := g.QueryDue(true)
 	require.True(g.t, isDue)
 	return q
 }
@@ -76,7 +76,7 @@ func TestWhenAReadNeedsAQueryOrABarrier(t *testing.T) {
 	g.offset += 30
 	early := g.NewProbe(g.now, false)
 	g.Measure(early, g.now, g.infoText(), false)
-	_, isDue := g.QueryDue()
+	_, isDue := g.QueryDue(true)
 	require.False(t, isDue, "a barrier has left with that probe")
 	require.Zero(t, g.BarrierAt(early, true))
 	require.Zero(t, g.BarrierAt(nil, true))
@@ -84,8 +84,12 @@ func TestWhenAReadNeedsAQueryOrABarrier(t *testing.T) {
 
 	p := g.read()
 	g.query()
-	_, isDue = g.QueryDue()
-	require.False(t, isDue, "one query for each offset")
+	_, isDue = g.QueryDue(true)
+	require.False(t, isDue, "one is in flight")
+	for repeat := range maxRepeats + 1 {
+		_, isDue = g.QueryDue(false)
+		require.Equal(t, repeat < maxRepeats, isDue)
+	}
 	require.Equal(t, g.now+retryPause, g.BarrierAt(p, true))
 	require.Zero(t, g.BarrierAt(p, false))
 }

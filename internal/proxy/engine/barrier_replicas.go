@@ -64,12 +64,16 @@ func (u *upstream) readsAlone() bool {
 	return u.barrier.ReadsAlone(usable)
 }
 
+func (b *barrier) isQuerying() bool {
+	return slices.ContainsFunc(b.members, func(m *member) bool { return m.isUsable() && !m.conn.idle() })
+}
+
 func (u *upstream) queryMembers() {
 	w, b := u.worker, &u.barrier
 	if len(b.held) == 0 {
 		return
 	}
-	query, isDue := b.QueryDue()
+	query, isDue := b.QueryDue(b.isQuerying())
 	if !isDue {
 		return
 	}
@@ -88,7 +92,7 @@ func (u *upstream) queryMembers() {
 // holdsForBarrier reports whether a held reply needs a barrier now.
 func (u *upstream) holdsForBarrier() bool {
 	w, b := u.worker, &u.barrier
-	querying := slices.ContainsFunc(b.members, func(m *member) bool { return m.isUsable() && !m.conn.idle() })
+	querying := b.isQuerying()
 	for _, s := range b.held {
 		if s.idle() {
 			continue

@@ -26,7 +26,9 @@ type replicaLine struct {
 	queries []commit.Query // in flight
 }
 
-func (l *replicaLine) isQuerying() bool { return len(l.queries) > 0 }
+func (g *barrier) isQuerying() bool {
+	return slices.ContainsFunc(g.replicas, func(l *replicaLine) bool { return len(l.queries) > 0 })
+}
 
 // AddReadingProxy is AddSyncProxy for a proxy that queries the replicas, and whose clients only read.
 func (w *World) AddReadingProxy(group, ip string, seed uint64) *Proxy {
@@ -71,7 +73,7 @@ func (p *Proxy) measure(g *barrier, m *msg) {
 }
 
 func (p *Proxy) queryReplicas(g *barrier) {
-	query, isDue := g.QueryDue()
+	query, isDue := g.QueryDue(g.isQuerying())
 	for _, l := range g.replicas {
 		if isDue && l.up {
 			l.queries = append(l.queries, query)
@@ -85,7 +87,7 @@ func (p *Proxy) needsBarrier(g *barrier, op *operation) bool {
 	if op.ticket == 0 || g.Release(op.ticket, op.probe, true) != commit.AwaitBarrier {
 		return false
 	}
-	if p.clock() < g.BarrierAt(op.probe, slices.ContainsFunc(g.replicas, (*replicaLine).isQuerying)) {
+	if p.clock() < g.BarrierAt(op.probe, g.isQuerying()) {
 		p.retryBarrier()
 		return false
 	}
