@@ -147,12 +147,12 @@ func (l *look) tlsBlocked(address string) (evidence []string) {
 		s := &l.Sentinels[i]
 		see(s.Address, s.Refusal, s.Code, s.Mismatch)
 	}
-	for k := range l.Instances {
+	for _, k := range l.candidates(l.instancesAt, address) {
 		i := &l.Instances[k]
 		see(i.Address, i.Refusal, i.Code, i.Mismatch)
 	}
-	for _, g := range l.groups {
-		for _, v := range g.views {
+	for _, k := range l.candidates(l.groupsAt, address) {
+		for _, v := range l.groups[k].views {
 			isDown := func(f Fields) bool { return f.Down() && l.same(f.Address(), address) }
 			line := ""
 			if cause := v.TLSFailures[address]; cause != "" && responds {

@@ -35,16 +35,7 @@ func (l *look) target(name string) string {
 }
 
 // clusterOf returns the cluster of which a master is a shard, or "". A slash in its name proves nothing.
-func (f *Facts) clusterOf(master string) string {
-	for i := range f.Sentinels {
-		for _, c := range f.Sentinels[i].Clusters {
-			if slices.Contains(c.Shards, master) {
-				return c.Name
-			}
-		}
-	}
-	return ""
-}
+func (l *look) clusterOf(master string) string { return l.clusterByShard[master] }
 
 // merge makes one finding of those that are the same for all shards of a cluster, with all
 // commands that they name.
@@ -60,9 +51,15 @@ func merge(findings []Finding, clusters []Cluster) []Finding {
 		for i := 0; i < len(findings); i++ {
 			first := findings[i]
 			of, isShard := subject(&first)
+			if !isShard {
+				continue
+			}
 			same := func(f Finding) bool {
+				if f.Severity != first.Severity || f.Sentence != first.Sentence {
+					return false
+				}
 				other, ok := subject(&f)
-				return ok && other == of && f.Severity == first.Severity && f.Sentence == first.Sentence
+				return ok && other == of
 			}
 			var alike []Finding
 			for _, f := range findings {
@@ -70,7 +67,7 @@ func merge(findings []Finding, clusters []Cluster) []Finding {
 					alike = append(alike, f)
 				}
 			}
-			if !isShard || len(alike) < len(c.Shards) {
+			if len(alike) < len(c.Shards) {
 				continue
 			}
 			one := Finding{Check: first.Check, Severity: first.Severity, Subject: of, Sentence: first.Sentence, Fix: first.Fix}

@@ -133,8 +133,8 @@ func (l *look) reportUnreachable(g group, i *Instance, failing []view) {
 // addConsequences completes the last finding, which says why Sentinels cannot use a server.
 func (l *look) addConsequences(address string) {
 	found := &l.findings[len(l.findings)-1]
-	for _, g := range l.groups {
-		unaware := 0
+	for _, k := range l.candidates(l.groupsAt, address) {
+		g, unaware := l.groups[k], 0
 		for _, v := range g.views {
 			if v.undiscovered() && l.same(v.Fields.Address(), address) {
 				unaware++

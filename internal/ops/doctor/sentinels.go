@@ -40,14 +40,12 @@ func (v view) known() (all, live int) {
 // all watch all of it, and meet at the master of each shard.
 //
 // Rule: CL-4, CL-8.
-func (l *look) absent(v view) (n int) {
+func (l *look) absent(v view) int {
 	cluster := l.clusterOf(v.Name)
-	for i := range v.at.Masters {
-		if m := &v.at.Masters[i]; cluster != "" && l.clusterOf(m.Name) == cluster {
-			n = max(n, len(m.Sentinels)-len(v.Sentinels))
-		}
+	if cluster == "" {
+		return 0
 	}
-	return n
+	return l.mostPeers[clusterView{v.at, cluster}] - len(v.Sentinels)
 }
 
 func (l *look) quorumNow() {

@@ -1,0 +1,89 @@
+package doctor
+
+import "slices"
+
+// index lets a check look up one shard or address without reading the facts of all groups.
+type index struct {
+	clusterByShard map[string]string
+	mostPeers      map[clusterView]int // the most peers that a Sentinel knows at any shard
+	instancesAt    addressIndex        // positions in Instances
+	groupsAt       addressIndex        // positions in groups, by each address that a view names
+}
+
+type clusterView struct {
+	at      *Sentinel
+	cluster string
+}
+
+type endpoint struct{ host, port string }
+
+// addressIndex has ascending positions in a list, under each alias of their addresses.
+type addressIndex map[endpoint][]int
+
+// aliases returns an address and what it resolves to. Two addresses that are the same share an alias.
+func (l *look) aliases(address string) []endpoint {
+	host, port := split(address)
+	all := []endpoint{{host, port}}
+	for _, ip := range l.resolved[host] {
+		all = append(all, endpoint{ip, port})
+	}
+	return all
+}
+
+// record must get the positions in ascending order.
+func (l *look) record(x addressIndex, address string, position int) {
+	for _, alias := range l.aliases(address) {
+		if known := x[alias]; len(known) == 0 || known[len(known)-1] != position {
+			x[alias] = append(known, position)
+		}
+	}
+}
+
+// candidates returns, in ascending order, every position that has the same address. It can return
+// others too, so the caller still compares.
+func (l *look) candidates(x addressIndex, address string) (positions []int) {
+	for _, alias := range l.aliases(address) {
+		positions = append(positions, x[alias]...)
+	}
+	slices.Sort(positions)
+	return slices.Compact(positions)
+}
+
+// indexClusters keeps the first cluster that lists a shard.
+func (l *look) indexClusters() {
+	l.clusterByShard, l.mostPeers = map[string]string{}, map[clusterView]int{}
+	for i := range l.Sentinels {
+		for _, c := range l.Sentinels[i].Clusters {
+			for _, shard := range c.Shards {
+				if _, known := l.clusterByShard[shard]; !known {
+					l.clusterByShard[shard] = c.Name
+				}
+			}
+		}
+	}
+	for i := range l.Sentinels {
+		s := &l.Sentinels[i]
+		for j := range s.Masters {
+			key := clusterView{s, l.clusterOf(s.Masters[j].Name)}
+			l.mostPeers[key] = max(l.mostPeers[key], len(s.Masters[j].Sentinels))
+		}
+	}
+}
+
+// indexAddresses needs the groups in their final order.
+func (l *look) indexAddresses() {
+	l.instancesAt, l.groupsAt = addressIndex{}, addressIndex{}
+	for k := range l.Instances {
+		l.record(l.instancesAt, l.Instances[k].Address, k)
+	}
+	for k, g := range l.groups {
+		for _, v := range g.views {
+			for _, f := range slices.Concat([]Fields{v.Fields}, v.Replicas, v.Sentinels) {
+				l.record(l.groupsAt, f.Address(), k)
+			}
+			for address := range v.TLSFailures { // order does not matter
+				l.record(l.groupsAt, address, k)
+			}
+		}
+	}
+}
