@@ -19,25 +19,27 @@ type exitWatch struct {
 
 func (h *agent) units() []string { return append([]string{h.sentinelUnit()}, h.serverUnits()...) }
 
-func (h *agent) restarts(unit string) int {
-	text, _ := h.systemctl("show --value -p NRestarts " + unit) // state reports a systemctl that fails
-	count, _ := strconv.Atoi(text)
-	return count
+// restarts returns how often systemd has restarted each unit.
+func (h *agent) restarts() map[string]int {
+	texts, _ := h.property("NRestarts") // state reports a systemctl that fails
+	counts := map[string]int{}
+	for unit, text := range texts {
+		counts[unit], _ = strconv.Atoi(text)
+	}
+	return counts
 }
 
 func (h *agent) watchExits(since time.Time) {
-	h.watch = exitWatch{since: since, restarts: map[string]int{}}
-	for _, unit := range h.units() {
-		h.watch.restarts[unit] = h.restarts(unit)
-	}
+	h.watch = exitWatch{since: since, restarts: h.restarts()}
 }
 
 // exit describes a service that has exited since watchExits, or returns "".
 //
 // Rule: M-65.
 func (h *agent) exit() string {
+	restarts := h.restarts()
 	for _, unit := range h.units() {
-		if h.restarts(unit) > h.watch.restarts[unit] {
+		if restarts[unit] > h.watch.restarts[unit] {
 			return fmt.Sprintf("%s has exited: %s", unit, cmp.Or(h.journal(unit, h.watch.since), "read journalctl -u "+unit))
 		}
 	}

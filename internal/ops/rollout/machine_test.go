@@ -36,6 +36,7 @@ type testMachine struct {
 	files                hostplan.Files
 	active               map[string]bool
 	jobs                 []string // the starts and stops during the last request
+	commands             []string // the arguments of all programs during the last request
 	// replies override those of the commands that start with each key. A reply that starts with "!" is a failure.
 	replies map[string]string
 	exits   int
@@ -100,6 +101,7 @@ func (m *testMachine) disconnect() {
 // execute runs no program. The words "crash" and "unready" in server.conf make the server behave that way.
 func (m *testMachine) execute(cmd *exec.Cmd) ([]byte, error) {
 	command, verb, unit := strings.Join(cmd.Args[1:], " "), cmd.Args[1], cmd.Args[len(cmd.Args)-1]
+	m.commands = append(m.commands, command)
 	for prefix, reply := range m.replies {
 		switch {
 		case !strings.HasPrefix(command, prefix):
@@ -113,17 +115,34 @@ func (m *testMachine) execute(cmd *exec.Cmd) ([]byte, error) {
 	case verb == "start", verb == "stop", verb == "disable":
 		m.active[unit] = verb == "start"
 		m.jobs = append(m.jobs, verb+" "+unit)
-	case strings.Contains(command, "ActiveState") && m.active[unit]:
-		return []byte("active"), nil
-	case strings.Contains(command, "NRestarts "+serverUnit) && strings.Contains(m.read("server.conf"), "crash"):
-		m.exits++
-		return fmt.Append(nil, m.exits), nil
+	case strings.HasPrefix(command, "show --value -p "):
+		return m.show(cmd.Args[4], cmd.Args[5:]), nil
 	case verb == "ready" && strings.Contains(m.read("server.conf"), "unready"):
 		return nil, errors.New("no link")
 	case cmd.Args[0] == "journalctl":
 		return []byte("Fatal: bad module\nthe server is not ready: error\n" + serverUnit + ": Main process exited\nlater error\n"), nil
 	}
 	return nil, nil
+}
+
+// show separates the units with an empty line, as systemctl does.
+func (m *testMachine) show(property string, units []string) (out []byte) {
+	for _, unit := range units {
+		value := ""
+		switch {
+		case property == "ActiveState" && m.active[unit]:
+			value = "active"
+		case property == "ActiveState":
+			value = "inactive"
+		case property == "NRestarts" && unit == serverUnit && strings.Contains(m.read("server.conf"), "crash"):
+			m.exits++
+			value = fmt.Sprint(m.exits)
+		case property == "NRestarts":
+			value = "0"
+		}
+		out = append(out, value+"\n\n"...)
+	}
+	return out
 }
 
 // with returns the sealed files with more lines, each given as "FILE: LINE". $ROOT is the machine's directory.
@@ -148,7 +167,7 @@ func (m *testMachine) send(q request) (answer response, err error) {
 	q.Version, q.Group, q.Host, q.Author = protocolVersion, "m", "127.0.0.1", "operator"
 	line, err := json.Marshal(q)
 	require.NoError(m.t, err)
-	m.jobs = nil
+	m.jobs, m.commands = nil, nil
 	err = m.serve(line, &answer)
 	return answer, err
 }
