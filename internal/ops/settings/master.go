@@ -27,7 +27,7 @@ func readAll(ctx context.Context, client *admin.Client, g admin.Group) ([]*membe
 	}
 	all := make([]*memberSettings, len(g))
 	for i, m := range g {
-		read, err := readSettings(ctx, client, m, true, true)
+		read, err := readSettings(ctx, client, m, selection{masters: true, global: true})
 		if err != nil {
 			return nil, admin.Refuse("cannot read the settings of %s: %s", m.Address, survey.Reason(err))
 		}

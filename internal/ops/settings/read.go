@@ -46,13 +46,32 @@ func (m *memberSettings) put(key settingKey, v settingValue) {
 	m.values[key] = v
 }
 
+// selection says what readSettings reads.
+type selection struct {
+	masters, global bool
+	stateFile       bool // set stateFile even without global
+}
+
+// querySettings sends SENTINEL SETTINGS. It names the master if that is enough, because the full reply
+// has dozens of rows for each master.
+func querySettings(ctx context.Context, client *admin.Client, m *admin.Member, want selection) (any, error) {
+	if owners := m.Owners(); len(owners) == 1 && !want.global && !want.stateFile {
+		reply, err := client.Ask(ctx, m.Address, "SENTINEL", "SETTINGS", owners[0])
+		if survey.Code(err) != "ERR" { // ERR: the master has just been removed
+			return reply, err
+		}
+	}
+	return client.Ask(ctx, m.Address, "SENTINEL", "SETTINGS")
+}
+
 // readSettings reads the options of m's masters, or its global settings, or both.
 //
 // Rule: O-111.
-func readSettings(ctx context.Context, client *admin.Client, m *admin.Member, masters, global bool) (*memberSettings, error) {
+func readSettings(ctx context.Context, client *admin.Client, m *admin.Member, want selection) (*memberSettings, error) {
+	masters, global := want.masters, want.global
 	all := &memberSettings{Member: m, values: map[settingKey]settingValue{}, limited: "Redis Sentinel"}
 	if m.Kind() == survey.Ours {
-		reply, err := client.Ask(ctx, m.Address, "SENTINEL", "SETTINGS")
+		reply, err := querySettings(ctx, client, m, want)
 		switch survey.Code(err) {
 		case "NOPERM":
 			all.limited = "this user lacks +sentinel|settings"
@@ -148,7 +167,7 @@ func Read(ctx context.Context, client *admin.Client, names []string, globalOnly 
 			r.Unread = append(r.Unread, admin.Unread{Address: m.Address, Error: why})
 			continue
 		}
-		all, err := readSettings(ctx, client, m, !globalOnly, len(names) == 0)
+		all, err := readSettings(ctx, client, m, selection{masters: !globalOnly, global: len(names) == 0})
 		if err != nil {
 			r.Unread = append(r.Unread, admin.Unread{Address: m.Address, Error: survey.Reason(err)})
 			continue

@@ -63,7 +63,7 @@ func (o *change) run(ctx context.Context) (*admin.Report, error) {
 		if results[i].Detail != "" {
 			continue
 		}
-		if before[i], err = readSettings(ctx, o.Client, m, !o.Global, o.Global); err != nil {
+		if before[i], err = readSettings(ctx, o.Client, m, selection{masters: !o.Global, global: o.Global, stateFile: true}); err != nil {
 			before[i], results[i].Detail = nil, survey.Reason(err)
 		} else if err := o.validate(before[i]); err != nil {
 			return nil, err
@@ -358,7 +358,7 @@ func (o *change) send(ctx context.Context, m *memberSettings, pending []Assignme
 	}
 	var after *memberSettings
 	if fresh := o.QueryMember(ctx, m.Address, admin.Query{Names: o.Names}); fresh.Err == nil {
-		if read, err := readSettings(ctx, o.Client, fresh, !o.Global, o.Global); err == nil {
+		if read, err := readSettings(ctx, o.Client, fresh, selection{masters: !o.Global, global: o.Global}); err == nil {
 			after = read
 		}
 	}
