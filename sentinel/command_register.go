@@ -46,6 +46,10 @@ func (c *Core) registerCommand(in Request) {
 		c.recordConditions(m, addr, runID, conditions)
 		role, reason := c.register(m, addr, runID)
 		reply := c.registration(m, role, reason, c.reliance(m, addr, runID))
+		if label := conditions[membership.Label]; label != "" {
+			verdict := c.labelVerdict(m, label, conditions[membership.StopRequested] != "")
+			reply.Elems = append(reply.Elems, resp.Str(membership.Label), resp.Str(string(verdict)))
+		}
 		if m.shard != nil {
 			reply.Elems = append(reply.Elems, resp.Str("standing"), resp.Str(string(c.nodeStanding(m, addr))), resp.Str("master-id"), resp.Str(m.shard.owner))
 		}

@@ -175,7 +175,7 @@ func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 			s.Info, s.Durable = &i.info, i.info.RunID == m.sync.durableRunID
 		}
 		if s.Info != nil && m.sdown {
-			s.Copy = m.copies.history.Locate(s.Info)
+			s.Copy, s.AwaitsLabel = m.copies.history.Locate(s.Info), c.awaitsLabel(i)
 		}
 		return s
 	}

@@ -34,6 +34,7 @@ type dataState struct {
 	leftBehind *[]stamp
 	// isDamaged says that the stop has found append-only files that may not load.
 	isDamaged bool
+	label     labelState
 
 	reports []membership.Report // of the latest registration before the final snapshot
 	// replacedSettings has the operator's values of the settings that the supervisor has changed temporarily.
@@ -71,6 +72,7 @@ func (s *supervisor) chooseData() error {
 		MayServe:          s.mayServeAtStart,
 		SnapshotBytes:     s.data.seen.Size,
 	}
+	s.expectLabel(appendOnly)
 	switch found.Decide() {
 	case membership.KeepSnapshot:
 		kept := files.keptPath()
@@ -110,11 +112,26 @@ func (s *supervisor) startFromSnapshot() error {
 	s.Log.Info("starting from the snapshot, and then writing a new append-only file", "snapshot", files.snapshot)
 	s.data.notDurable = "the server is loading its snapshot"
 	s.config.options = append(s.config.options, "--appendonly", "no")
+	s.markPreparing()
+	return nil
+}
+
+// markPreparing runs before the server starts, and restorePriority undoes it.
+func (s *supervisor) markPreparing() {
 	// Priority 0 forbids a promotion, which the marker would allow.
 	if s.config.priority() != "0" {
 		s.config.options = append(s.config.options, "--replica-priority", strconv.Itoa(membership.PreparingPriority))
 	}
-	return nil
+}
+
+func (s *supervisor) restorePriority(ctx context.Context, info reply.Fields) error {
+	// A priority that was set in the meantime stays. A master does not report its own.
+	hasMarker := info["role"] == "master" || info.Number("slave_priority") == membership.PreparingPriority
+	if !hasMarker || s.stopping {
+		return nil
+	}
+	_, err := s.command(ctx, "CONFIG", "SET", "replica-priority", s.config.priority())
+	return err
 }
 
 func (c *serverConfig) priority() string {
@@ -151,6 +168,7 @@ func (s *supervisor) pollData(ctx context.Context) (reply.Fields, error) {
 	s.data.loaded = s.data.loaded || info["loading"] == "0"
 	s.hasLoaded.Store(s.data.loaded)
 	s.followStart(ctx, info)
+	s.settleLabel(ctx, info)
 	if s.data.notDurable != "" && info["loading"] == "0" {
 		s.data.notDurable = s.enableAppendOnly(ctx, info)
 		s.pauseUntilDurable(ctx, info)
@@ -247,13 +265,9 @@ func (s *supervisor) enableAppendOnly(ctx context.Context, info reply.Fields) st
 	if isRewriting(info) {
 		return textWriting
 	}
-	// A priority that was set in the meantime stays. A master does not report its own.
-	hasMarker := info["role"] == "master" || info.Number("slave_priority") == membership.PreparingPriority
-	if hasMarker && !s.stopping {
-		_, err := s.command(ctx, "CONFIG", "SET", "replica-priority", s.config.priority())
-		if err != nil {
-			return "cannot restore replica-priority: " + err.Error()
-		}
+	err := s.restorePriority(ctx, info)
+	if err != nil {
+		return "cannot restore replica-priority: " + err.Error()
 	}
 	s.Log.Info("the append-only file is complete")
 	return ""
