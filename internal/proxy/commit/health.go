@@ -35,6 +35,7 @@ type health struct {
 	since     time.Duration // when there was last no problem
 	askedAt   time.Duration // when the latest barrier or poll was sent
 	checkedAt time.Duration // 0 = no barrier has reached the record's master on this connection
+	online    int           // member replicas that the master streams to
 }
 
 func (h *health) known(now time.Duration) bool {
@@ -95,6 +96,7 @@ func (b *Barrier) Polled(now time.Duration, text string, failed bool) {
 
 // assess records why commands cannot be confirmed. problem is the first error of a barrier.
 func (b *Barrier) assess(now time.Duration, served bool, problem Problem) {
+	b.health.online = b.record.Online(&b.info)
 	if !problem.Permanent {
 		problem = b.shortage(now, served)
 	}
@@ -106,7 +108,7 @@ func (b *Barrier) assess(now time.Duration, served bool, problem Problem) {
 }
 
 func (b *Barrier) shortage(now time.Duration, served bool) Problem {
-	online := b.record.Online(&b.info)
+	online := b.health.online
 	stalled := len(b.targets) > 0 && now >= max(b.targets[0].at, b.advancedAt)+StalledAfter
 	switch {
 	case !served:

@@ -32,13 +32,18 @@ func newQueries(replicas int) queries {
 type Query uint64
 
 // ReadsAlone reports whether a read should leave with only a probe. reachable is the number of
-// member replicas that the caller can query.
+// member replicas that the caller can query. One that it cannot query may be the nearest, and
+// would then confirm a barrier sooner than the others reply.
 func (b *Barrier) ReadsAlone(reachable int) bool {
-	return b.record.On() && reachable >= b.record.Replicas && b.timing.prefersQueries()
+	return b.record.On() && reachable >= max(b.record.Replicas, b.health.online) && b.timing.prefersQueries()
 }
 
+// Querying reports whether reads should wait for the queries in flight. busy is the number of responsive
+// replicas that have one, and idle that of the others. The k nearest decide, as they do for a barrier.
+func (b *Barrier) Querying(busy, idle int) bool { return busy > 0 && idle < b.record.Replicas }
+
 // QueryDue reports whether the caller should send InfoCommand to each member replica, and pass the
-// replies to Attest. querying says that a responsive replica has a query in flight.
+// replies to Attest. querying is the result of Querying.
 func (b *Barrier) QueryDue(querying bool) (q Query, isDue bool) {
 	s := &b.queries
 	switch {

@@ -7,7 +7,7 @@ import (
 )
 
 // This file queries the member replicas for their offsets, which confirms reads without a barrier.
-// Safety depends on the run ID that each connection has verified. If no replica is usable, reads use barriers.
+// Safety depends on the run ID that each connection has verified. If a replica is not usable, reads use barriers.
 //
 // Rule: SY-30.
 
@@ -65,7 +65,17 @@ func (u *upstream) readsAlone() bool {
 }
 
 func (b *barrier) isQuerying() bool {
-	return slices.ContainsFunc(b.members, func(m *member) bool { return m.isUsable() && !m.conn.idle() })
+	busy, idle := 0, 0
+	for _, m := range b.members {
+		switch {
+		case !m.isUsable():
+		case m.conn.idle():
+			idle++
+		default:
+			busy++
+		}
+	}
+	return b.Querying(busy, idle)
 }
 
 func (u *upstream) queryMembers() {

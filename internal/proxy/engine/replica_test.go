@@ -139,3 +139,56 @@ func TestReplicaConnectionsFollowTheMembers(t *testing.T) {
 	h.settle()
 	require.Empty(t, second.server.open())
 }
+
+// startReadingFromTwo is startReading with a second member replica, after prepare.
+func startReadingFromTwo(t *testing.T, prepare func(near *server)) (s *server, near, far *streamReplica, c *client) {
+	h := newHarness(t, master)
+	s = h.newServer().synchronize().serveReplicas()
+	s.changeMembers(0, 1)
+	near, far = s.stream.replicas[0], s.stream.replicas[1]
+	if prepare != nil {
+		prepare(near.server)
+	}
+	h.route(s)
+	c = h.connect()
+	c.roundTrip(s, "GET a")
+	far.server.intercept(barrierInfo)
+	return s, near, far, c
+}
+
+// Rule: SY-30.
+func TestADistantReplicaDelaysNoRead(t *testing.T) {
+	t.Run("the query overtakes the stream to the nearby one", func(t *testing.T) {
+		s, near, far, c := startReadingFromTwo(t, nil)
+		near.server.scripted[barrierInfo] = near.info()
+		s.stream.write()
+		s.expectAfter(c, "GET a").reply(bulk("1"))
+		c.settle()
+		require.Equal(t, 3, near.server.count(barrierInfo))
+		for range 3 {
+			far.server.expect(barrierInfo)
+		}
+		c.expect(bulk("1"))
+	})
+	t.Run("the proxy cannot use the nearby one", func(t *testing.T) {
+		s, _, far, c := startReadingFromTwo(t, func(near *server) { near.scripted["INFO server"] = noPerm })
+		c.roundTrip(s, "GET a")
+		require.Zero(t, far.server.count(barrierInfo))
+	})
+}
+
+// Rule: SY-30.
+func TestReadsNeedNoConnectionToAReplicaThatTheMasterHasLost(t *testing.T) {
+	h := newHarness(t, master)
+	s := h.newServer().synchronize().serveReplicas()
+	s.changeMembers(0, 1)
+	lost := s.stream.replicas[1]
+	lost.server.crash()
+	lost.unlisted, lost.stalled = true, true
+	h.route(s)
+	c := h.connect()
+	c.roundTrip(s, "GET a")
+	barriers := s.count(barrierWait)
+	c.roundTrip(s, "GET a")
+	require.Equal(t, barriers, s.count(barrierWait))
+}

@@ -31,6 +31,7 @@ type streamReplica struct {
 	acknowledged int64
 	member       bool
 	stalled      bool // it ignores requests for an acknowledgement
+	unlisted     bool // it has no link
 
 	// The rest is set by serveReplicas.
 	server  *server
@@ -128,6 +129,9 @@ func (st *stream) info() string {
 	var text strings.Builder
 	fmt.Fprintf(&text, "# Replication\r\nrole:master\r\nconnected_slaves:%d\r\n", len(st.replicas))
 	for i, r := range st.replicas {
+		if r.unlisted {
+			continue
+		}
 		fmt.Fprintf(&text, "slave%d:ip=%s,port=%d,state=online,offset=%d,lag=0\r\n", i, replicaHost, firstPort+i, r.acknowledged)
 	}
 	fmt.Fprintf(&text, "master_replid:%s\r\nmaster_repl_offset:%d\r\n", st.replID, st.offset)

@@ -27,7 +27,12 @@ type replicaLine struct {
 }
 
 func (g *barrier) isQuerying() bool {
-	return slices.ContainsFunc(g.replicas, func(l *replicaLine) bool { return len(l.queries) > 0 })
+	busy, up := 0, 0
+	for _, l := range g.replicas {
+		busy += b2i(len(l.queries) > 0)
+		up += b2i(l.up)
+	}
+	return g.Querying(busy, up-busy)
 }
 
 // AddReadingProxy is AddSyncProxy for a proxy that queries the replicas, and whose clients only read.
