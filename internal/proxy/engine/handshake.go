@@ -194,7 +194,7 @@ func (c *conn) verify(duringBusy bool) {
 		check(c.noteServerID, "CLIENT", "ID")
 		// The name keeps a switchover from closing the connection (G-38). Unlike CLIENT SETNAME, HELLO needs no permission.
 		check(func(resp.Value) string { return "" }, "HELLO", c.pool.identity.protocolVersion(), "SETNAME", blocked.ProxyName)
-	} else if !u.RequireMaster && u.ClusterID == "" {
+	} else if !u.RequireMaster && u.ClusterID == "" && !u.isMember {
 		check(func(resp.Value) string { return "" }, "PING")
 	}
 }

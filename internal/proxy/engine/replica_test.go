@@ -60,6 +60,7 @@ func TestReadsWaitForAReplicaOncePerWrite(t *testing.T) {
 	c.roundTrip(s, "SET a 2")
 	require.Equal(t, 1, member.server.count(barrierInfo), "a write needs no query")
 	require.Zero(t, s.stream.replicas[1].server.dials.Load(), "it is not a member")
+	require.Zero(t, member.server.count("PING"), "the proxy's user may lack +ping")
 }
 
 // Rule: SY-30.
