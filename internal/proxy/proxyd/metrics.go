@@ -33,7 +33,7 @@ var (
 	retriesDesc         = describe("retries_total", "Requests that were sent to a server again.")
 	clientsDesc         = describe("client_connections", "Connected clients, by endpoint: main or read-only.", "endpoint")
 	closedDesc          = describe("closed_clients_total", "Clients that the proxy closed, by reason: max-clients, buffer-limit, idle-timeout or state-lost.", "reason")
-	serversDesc         = describe("server_connections", "Open connections that carry client requests to servers.")
+	serversDesc         = describe("server_connections", "Open connections that carry client requests to servers, or confirm them.")
 	connectFailuresDesc = describe("connect_failures_total", "Failed attempts to connect to a server.")
 	bufferedDesc        = describe("buffered_bytes", "Bytes that count toward total-buffer-limit.")
 	sourcesDesc         = describe("topology_sources", "Sentinels or cluster nodes that the proxy is connected to.")
