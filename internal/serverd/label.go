@@ -2,6 +2,7 @@ package serverd
 
 import (
 	"context"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -154,6 +155,7 @@ func (s *supervisor) agreeOnLabel(ctx context.Context) bool {
 
 // recordLabel follows a clean exit. It keeps the label unless the files have changed since its position.
 func (s *supervisor) recordLabel() {
+	s.removeOutdatedSnapshot()
 	label := s.data.label
 	files, err := s.data.files.appendOnly()
 	size, sizeErr := s.data.files.appendOnlySize()
@@ -162,6 +164,19 @@ func (s *supervisor) recordLabel() {
 		return
 	}
 	s.setRecord(snapshotRecord{Snapshot: s.data.record.Snapshot, Labelled: labelledFiles{Label: label.name, Files: files}})
+}
+
+// removeOutdatedSnapshot deletes the snapshot that a final one would have replaced. It can date from the
+// server's first full sync, and a start without the append-only files would take it for the group's data.
+func (s *supervisor) removeOutdatedSnapshot() {
+	path := s.data.files.snapshot
+	if s.data.record.originOf(stampOf(path), nil) != membership.OwnSnapshot {
+		return
+	}
+	err := os.Remove(path)
+	if err != nil {
+		s.Log.Warn("cannot remove a snapshot that is older than the server's data", "error", err)
+	}
 }
 
 // expectLabel runs before the server starts. It takes the label out of the record, so that no later

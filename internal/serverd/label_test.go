@@ -145,3 +145,19 @@ func TestStartedServerGetsOnlyAConfirmedLabel(t *testing.T) {
 		require.Equal(t, tc.settles, strings.Join(h.server.distinct("CONFIG SET replica"), "") == "CONFIG SET replica-priority 100", tc.name)
 	}
 }
+
+// Rule: M-145.
+func TestLabelledStopLeavesNoOutdatedSnapshot(t *testing.T) {
+	for _, isOwn := range []bool{true, false} {
+		h := stoppingGroup(t, withAOF, "")
+		h.write("dump.rdb", "older data")
+		if isOwn {
+			h.setRecord(snapshotRecord{Snapshot: stampOf(h.path("dump.rdb"))})
+		}
+		require.True(t, h.stopWithLabel(t.Context(), true))
+		h.recordExit(0)
+		require.Equal(t, !isOwn, stampOf(h.path("dump.rdb")).exists(), "only an operator's snapshot stays")
+		h.start(withAOF)
+		require.True(t, h.awaitsLabel())
+	}
+}
