@@ -3,6 +3,7 @@ package serverd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -71,6 +72,10 @@ func (s *supervisor) chooseData() error {
 		HasAppendOnlyFile: len(appendOnly) > 0,
 		MayServe:          s.mayServeAtStart,
 		SnapshotBytes:     s.data.seen.Size,
+	}
+	if s.data.record.Labelled.areIgnoredBy(found) {
+		return errors.New("its data is only in its append-only files, which appendonly no ignores; " +
+			"start it once with appendonly yes and save on, so that its next stop saves a snapshot")
 	}
 	s.expectLabel(appendOnly)
 	switch found.Decide() {

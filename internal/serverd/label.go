@@ -34,6 +34,14 @@ type labelledFiles struct {
 	Files []stamp `json:"files"`
 }
 
+// areIgnoredBy reports whether a server that expects the snapshot of its last stop would start empty instead.
+//
+// Rule: M-146.
+func (l labelledFiles) areIgnoredBy(start membership.Starting) bool {
+	lacksSnapshot := start.Persistence == membership.Snapshots && start.Snapshot != membership.UnknownSnapshot
+	return l.Label != "" && start.HasAppendOnlyFile && lacksSnapshot
+}
+
 // labelState is the label of a server that is stopping or starting. The zero value is none.
 type labelState struct {
 	name string

@@ -1,6 +1,7 @@
 package serverd
 
 import (
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -159,5 +160,33 @@ func TestLabelledStopLeavesNoOutdatedSnapshot(t *testing.T) {
 		require.Equal(t, !isOwn, stampOf(h.path("dump.rdb")).exists(), "only an operator's snapshot stays")
 		h.start(withAOF)
 		require.True(t, h.awaitsLabel())
+	}
+}
+
+// Rule: M-146.
+func TestLabelledFilesAreNotIgnoredForASnapshot(t *testing.T) {
+	for _, tc := range []struct {
+		name, config string
+		whileDown    func(*host)
+		starts       bool
+	}{
+		{"a change to snapshots", withSnapshots, func(*host) {}, false},
+		{"a restored snapshot", withSnapshots, func(h *host) { h.write("dump.rdb", "a backup") }, true},
+		{"the files were moved away", withSnapshots, func(h *host) { require.NoError(t, os.Remove(h.data.files.manifest)) }, true},
+		{"no persistence", "save ''\n", func(*host) {}, true},
+	} {
+		h := stoppingGroup(t, withAOF, "")
+		require.True(t, h.stopWithLabel(t.Context(), true))
+		h.recordExit(0)
+		tc.whileDown(h)
+		if tc.starts {
+			require.NoError(t, h.tryStart(tc.config), tc.name)
+			continue
+		}
+		for range 2 { // the service manager repeats the start
+			require.ErrorContains(t, h.tryStart(tc.config), "appendonly yes", tc.name)
+		}
+		h.start("appendonly yes\n" + withSnapshots)
+		require.True(t, h.awaitsLabel(), tc.name)
 	}
 }
