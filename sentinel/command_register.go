@@ -45,7 +45,11 @@ func (c *Core) registerCommand(in Request) {
 	default:
 		c.recordConditions(m, addr, runID, conditions)
 		role, reason := c.register(m, addr, runID)
-		reply := c.registration(m, role, reason, c.reliance(m, addr, runID))
+		reliance := c.reliance(m, addr, runID)
+		if conditions[membership.StartFailed] != "" && m.othersHaveLabel(addr, conditions[membership.Label]) {
+			reliance = membership.Spare
+		}
+		reply := c.registration(m, role, reason, reliance)
 		if label := conditions[membership.Label]; label != "" {
 			verdict := c.labelVerdict(m, label, conditions[membership.StopRequested] != "")
 			reply.Elems = append(reply.Elems, resp.Str(membership.Label), resp.Str(string(verdict)))

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"gosentinel/internal/rules/membership"
+	"gosentinel/replication"
 )
 
 // labelVerdict judges the label that a supervisor has just reported.
@@ -47,6 +48,21 @@ func (m *master) groupStopsAt(label string) membership.LabelVerdict {
 		}
 	}
 	return verdict
+}
+
+// othersHaveLabel reports whether all servers except the one at addr have loaded files with this label.
+// They then have all data of that server's files.
+//
+// Rule: M-19.
+func (m *master) othersHaveLabel(addr replication.Addr, label string) bool {
+	self := m.instanceAt(addr)
+	lacksLabel := func(i *instance) bool {
+		return i != self && (!i.reportedOnThisConnection() || i.info.Loading || i.process.label != label)
+	}
+	if label == "" || len(m.replicas) == 0 || lacksLabel(&m.instance) {
+		return false
+	}
+	return !slices.ContainsFunc(m.replicas, func(r *replica) bool { return lacksLabel(&r.instance) })
 }
 
 // awaitsLabel reports whether the supervisor of a started server is about to give it a label. A server

@@ -49,6 +49,7 @@ type labelState struct {
 	// offset and manifest are set during a stop.
 	offset   string
 	manifest stamp
+	files    []stamp // set during a start
 	// isFinal says that the server was stopped in order to use the label.
 	isFinal bool
 	// isAwaited says that a started server has the priority that announces its label, even if that is settled.
@@ -202,8 +203,19 @@ func (s *supervisor) expectLabel(files []stamp) {
 	if err != nil || !slices.Equal(files, recorded.Files) || c.persistence() != membership.AppendOnlyFile || c.renamesConfig || c.isNode() {
 		return
 	}
-	s.data.label = labelState{name: recorded.Label, size: size, isAwaited: true}
+	s.data.label = labelState{name: recorded.Label, size: size, files: files, isAwaited: true}
 	s.markPreparing()
+}
+
+// keepUnusedLabel returns the label to the record after the server has rejected its files. Other hosts may
+// still be booting, and the next start needs the label to learn that they have the same data.
+//
+// Rule: M-146.
+func (s *supervisor) keepUnusedLabel() {
+	label := s.data.label
+	if label.name != "" {
+		s.setRecord(snapshotRecord{Snapshot: s.data.record.Snapshot, Labelled: labelledFiles{Label: label.name, Files: label.files}})
+	}
 }
 
 // settleLabel gives a loaded server its label or drops that, as the latest reports demand.

@@ -190,3 +190,21 @@ func TestLabelledFilesAreNotIgnoredForASnapshot(t *testing.T) {
 		require.True(t, h.awaitsLabel(), tc.name)
 	}
 }
+
+// Rule: M-19, M-146.
+func TestDamagedFilesKeepTheirLabelUntilTheyAreSetAside(t *testing.T) {
+	needServer(t)
+	h := stoppingGroup(t, withAOF, "")
+	h.write(incrementFile, setCommand+lostBlock+setCommand)
+	files, err := h.data.files.appendOnly()
+	require.NoError(t, err)
+	h.setRecord(snapshotRecord{Labelled: labelledFiles{Label: streamLabel, Files: files}})
+	for _, report := range []string{"label pending", "reliance spare"} {
+		h.report(report, h.sentinels...)
+		h.start(withAOF)
+		h.handleFailedStart(t.Context(), 1, true, "")
+		require.Equal(t, streamLabel, h.sentinels[0].condition("label"), report)
+	}
+	h.start(withAOF)
+	require.False(t, h.awaitsLabel())
+}

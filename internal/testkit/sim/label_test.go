@@ -178,3 +178,30 @@ func stopTogether(t *testing.T, f *syncFaults) string {
 	w.Run(time.Second)
 	return label
 }
+
+// Rule: M-19, M-146.
+func TestDamagedFileIsSpareIfAllOthersHaveItsLabel(t *testing.T) {
+	f := startLabelGroup(t, 0)
+	w, master := f.w, f.leader()
+	label := stopTogether(t, f)
+	reliance := func(i *Instance, conditions ...string) (text string) {
+		words := []string{"SENTINEL", "REGISTER", syncGroup, i.addr.IP, strconv.Itoa(i.addr.Port), i.runID}
+		w.nodes[0].Command(func(v resp.Value) { text = reply.FieldsOf(v)["reliance"] }, append(words, conditions...)...)
+		w.Run(100 * time.Millisecond)
+		return text
+	}
+	isSpare := func(label string) bool {
+		return reliance(master, "CONDITION", membership.Label, label, "CONDITION", membership.StartFailed, "damaged") == string(membership.Spare)
+	}
+	for _, i := range w.insts {
+		if i != master {
+			require.False(t, isSpare(label), "a server is missing")
+			i.StartWith(LoggedData)
+			w.Run(2 * time.Second)
+			require.False(t, isSpare(label), "a server has no label")
+			reliance(i, "CONDITION", membership.Label, label)
+		}
+	}
+	require.True(t, isSpare(label))
+	require.False(t, isSpare(membership.LabelOf(master.replID, master.offset+1)), "the damaged file has more data")
+}
