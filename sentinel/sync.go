@@ -381,6 +381,9 @@ func (c *Core) mayRepoint(m *master, r *replica) bool {
 	if !m.synchronous() {
 		return true
 	}
+	if startedAsReplica(&r.info) && c.awaitsLabel(&r.instance) {
+		return false // it would need a full sync (M-146)
+	}
 	if m.failover.state == stateReconfSlaves {
 		return r.reportedOnThisConnection() && c.recordConfirmed(m, r.link.cmd.triedAt)
 	}

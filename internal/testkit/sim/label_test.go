@@ -205,3 +205,25 @@ func TestDamagedFileIsSpareIfAllOthersHaveItsLabel(t *testing.T) {
 	require.True(t, isSpare(label))
 	require.False(t, isSpare(membership.LabelOf(master.replID, master.offset+1)), "the damaged file has more data")
 }
+
+// Rule: M-146, SY-13.
+func TestReplicaGetsItsLabelBeforeItsRole(t *testing.T) {
+	f := startLabelGroup(t, 0)
+	w, master := f.w, f.leader()
+	label := stopTogether(t, f)
+	var late *Instance
+	for _, i := range w.insts {
+		i.startLabelled(label)
+		if i != master {
+			late = i
+		}
+	}
+	w.proxies[0].Resume()
+	require.Empty(t, f.await(time.Minute))
+	late.Crash()
+	late.StartWith(LoggedData)
+	late.SetPriority(membership.PreparingPriority)
+	w.Run(5 * time.Second)
+	require.NotEqual(t, f.leader().replID, late.replID)
+	require.True(t, w.RunUntil(2*time.Minute, func() bool { return late.replID == f.leader().replID }), "a supervisor that hangs keeps the replica out")
+}
