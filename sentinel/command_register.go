@@ -45,15 +45,7 @@ func (c *Core) registerCommand(in Request) {
 	default:
 		c.recordConditions(m, addr, runID, conditions)
 		role, reason := c.register(m, addr, runID)
-		reliance := c.reliance(m, addr, runID)
-		if conditions[membership.StartFailed] != "" && m.othersHaveLabel(addr, conditions[membership.Label]) {
-			reliance = membership.Spare
-		}
-		reply := c.registration(m, role, reason, reliance)
-		if label := conditions[membership.Label]; label != "" {
-			verdict := c.labelVerdict(m, label, conditions[membership.StopRequested] != "")
-			reply.Elems = append(reply.Elems, resp.Str(membership.Label), resp.Str(string(verdict)))
-		}
+		reply := c.registration(m, role, reason, c.reliance(m, addr, runID))
 		if m.shard != nil {
 			reply.Elems = append(reply.Elems, resp.Str("standing"), resp.Str(string(c.nodeStanding(m, addr))), resp.Str("master-id"), resp.Str(m.shard.owner))
 		}

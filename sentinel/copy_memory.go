@@ -94,7 +94,6 @@ type process struct {
 	supervised    bool // its supervisor has registered it
 	isStopping    bool // according to its supervisor
 	stoppingSince time.Duration
-	label         string // of its append-only files, according to its supervisor; or ""
 	// filesOutdatedUntil is when its supervisor's report of outdated files expires; 0 = there is none.
 	filesOutdatedUntil time.Duration
 	revision           revisionReport

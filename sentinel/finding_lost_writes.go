@@ -143,9 +143,8 @@ func (c *Core) newTakeover(m *master) lostwrites.Takeover {
 		hellos.Reaching = max(0, m.voters()-m.options.Quorum)
 	}
 	isSameServer := w.server.Same(m.addr)
-	kept := max(bestcopy.OffsetIn(w.stream.ReplID, &m.info), bestcopy.LabelledIn(w.stream.ReplID, &m.info))
 	return lostwrites.Takeover{
-		Former: w.stream, Kept: kept, Keys: first.Keys, AOFSize: first.AOFSize, AOFBase: m.info.AOFBaseSize, KeepsBase: m.process.version.Major > 6, At: c.now.Mono,
+		Former: w.stream, Kept: bestcopy.OffsetIn(w.stream.ReplID, &m.info), Keys: first.Keys, AOFSize: first.AOFSize, AOFBase: m.info.AOFBaseSize, KeepsBase: m.process.version.Major > 6, At: c.now.Mono,
 		IsRestart: isSameServer || m.process.startedAt > w.switched.servedUntil, IsSameServer: isSameServer, IsSynchronous: m.synchronous(),
 		DivergedAt: w.switched.divergedAt, ServedUntil: w.switched.servedUntil, Hellos: hellos,
 	}

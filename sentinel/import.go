@@ -40,8 +40,7 @@ func (c *Core) observeImport(i *instance) {
 // data and replication ID as they are. An import from the same host counts once its full sync begins.
 func (m *master) mayFollowItsSupervisor() bool {
 	in := &m.info
-	mayGetLabel := membership.Preparing(in) // it has a random ID until then (M-146)
-	return m.process.unchecked && in.MasterHost == "127.0.0.1" && !in.Syncing && !in.Loading && (m.hasGroupID() || mayGetLabel)
+	return m.process.unchecked && in.MasterHost == "127.0.0.1" && !in.Syncing && !in.Loading && m.hasGroupID()
 }
 
 // isImportedHello reports whether a hello may come from a source's Sentinel that uses the same master name.

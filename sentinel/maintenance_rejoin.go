@@ -143,8 +143,7 @@ func (c *Core) comebackObstacle(m *master, d *decision) string {
 
 // hasGroupID reports whether m has the group's latest replication ID. The record is saved before the history is.
 func (m *master) hasGroupID() bool {
-	inRecord := m.info.ReplID == m.sync.record.ReplID || membership.LabelledOffset(m.info.ReplID, m.sync.record.ReplID) >= 0
-	return m.copies.history.Recent(m.info.ReplID) || m.synchronous() && inRecord
+	return m.copies.history.Recent(m.info.ReplID) || m.synchronous() && m.info.ReplID == m.sync.record.ReplID
 }
 
 // supersededReplicas returns the rows of the replicas that have no acknowledged write which the members

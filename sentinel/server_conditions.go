@@ -72,7 +72,6 @@ func (c *Core) recordConditions(m *master, addr replication.Addr, runID string, 
 			server.process.stoppingSince = c.now.Mono
 		}
 		server.process.isStopping = texts[membership.StopRequested] != ""
-		server.process.label = texts[membership.Label]
 		server.process.filesOutdatedUntil = 0
 		if texts[membership.FilesOutdated] != "" {
 			server.process.filesOutdatedUntil = c.now.Mono + filesReportTTL

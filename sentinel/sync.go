@@ -175,7 +175,7 @@ func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 			s.Info, s.Durable = &i.info, i.info.RunID == m.sync.durableRunID
 		}
 		if s.Info != nil && m.sdown {
-			s.Copy, s.AwaitsLabel = m.copies.history.Locate(s.Info), c.awaitsLabel(i)
+			s.Copy = m.copies.history.Locate(s.Info)
 		}
 		return s
 	}
@@ -380,9 +380,6 @@ func (m *master) awaitsRole(in *replication.Info) bool {
 func (c *Core) mayRepoint(m *master, r *replica) bool {
 	if !m.synchronous() {
 		return true
-	}
-	if startedAsReplica(&r.info) && c.awaitsLabel(&r.instance) {
-		return false // it would need a full sync (M-146)
 	}
 	if m.failover.state == stateReconfSlaves {
 		return r.reportedOnThisConnection() && c.recordConfirmed(m, r.link.cmd.triedAt)

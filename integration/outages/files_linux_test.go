@@ -168,8 +168,7 @@ func TestRedis8StartsAfterVADDWithCAS(t *testing.T) {
 func TestOnlyARestartOfAllServersSkipsCompression(t *testing.T) {
 	t.Parallel()
 	const keys, valueBytes = 2000, 1000
-	// With a save point, the whole group stops with snapshots instead of a label.
-	s := site.Start(t, fixture.Bed(t), site.Options{NoTLS: true, ServerLines: []string{"save 86400 1"}})
+	s := site.Start(t, fixture.Bed(t), site.Options{NoTLS: true})
 	master, replicas := s.Roles()
 	master.Admin("EVAL", fmt.Sprintf("for i = 1, %d do redis.call('SET', i, string.rep('x', %d)) end", keys, valueBytes), "0")
 	isCompressed := func(h *site.Host) bool {

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -30,15 +29,14 @@ func (s *supervisor) prepareBacklog(ctx context.Context) {
 		return
 	}
 	s.data.record.SyncMaster = false
-	err := s.grantPartialSync(context.WithoutCancel(ctx), labelState{})
+	err := s.grantPartialSync(context.WithoutCancel(ctx))
 	if err != nil {
 		s.Log.Warn("cannot create the replication backlog; if this server is promoted, its replicas need a full sync", "error", err)
 	}
 }
 
-// grantPartialSync also gives the server the label as its replication ID, if there is one.
-func (s *supervisor) grantPartialSync(ctx context.Context, label labelState) error {
-	listener, err := s.listenAsMaster(label.name)
+func (s *supervisor) grantPartialSync(ctx context.Context) error {
+	listener, err := s.listenAsMaster()
 	if err != nil {
 		return err
 	}
@@ -48,7 +46,7 @@ func (s *supervisor) grantPartialSync(ctx context.Context, label labelState) err
 	client := s.newSingleConnection()
 	defer client.Close()
 	readInfo := func() (replication.Info, error) {
-		answer, err := client.Ask(ctx, s.control.socket, "INFO")
+		answer, err := client.Ask(ctx, s.control.socket, "INFO", "replication")
 		text, _ := answer.(string)
 		return replication.ParseInfo([]byte(text)), err
 	}
@@ -57,20 +55,7 @@ func (s *supervisor) grantPartialSync(ctx context.Context, label labelState) err
 		return err
 	}
 	host, port, _ := net.SplitHostPort(listener.Addr().String())
-	commands := [][]string{{"REPLICAOF", host, port}}
-	if label.name != "" {
-		if info.LinkDown >= 0 || info.MasterOffset != 0 || info.AOFSize != label.size {
-			return errors.New("the server does not have exactly the data of the labelled files")
-		}
-		// Only a former master requests a partial sync. No client sees that role, and no key expires meanwhile.
-		commands = [][]string{{"MULTI"}, {"REPLICAOF", "NO", "ONE"}, commands[0], {"EXEC"}}
-	}
-	for _, command := range commands {
-		_, err = client.Ask(ctx, s.control.socket, command...)
-		if err != nil {
-			return err
-		}
-	}
+	_, err = client.Ask(ctx, s.control.socket, "REPLICAOF", host, port)
 	deadline := time.Now().Add(backlogTimeout)
 	for err == nil && !info.LinkUp && time.Now().Before(deadline) {
 		pause(ctx, fastPoll/10)
@@ -96,19 +81,19 @@ func (s *supervisor) newSingleConnection() *survey.Asker {
 	return survey.New(survey.Options{User: localUser, Password: s.control.password, Dial: dial}).Patient(time.Minute)
 }
 
-func (s *supervisor) listenAsMaster(newID string) (net.Listener, error) {
-	c, master := s.config, standin.Master{Sync: func(conn net.Conn, replID string) { continueWithoutData(conn, replID, newID) }}
+func (s *supervisor) listenAsMaster() (net.Listener, error) {
+	c, master := s.config, standin.Master{Sync: continueWithoutData}
 	if c.isOn("tls-replication") {
 		master.CertFile, master.KeyFile = c.resolve(c.value("tls-cert-file")), c.resolve(c.value("tls-key-file"))
 	}
 	return master.Listen()
 }
 
-// continueWithoutData leaves the replica's data and offset as they are, and its replication ID if newID is "".
-func continueWithoutData(conn net.Conn, replID, newID string) {
+// continueWithoutData leaves the replica's data, replication ID and offset as they are.
+func continueWithoutData(conn net.Conn, replID string) {
 	defer conn.Close()
 	if replID != "?" {
-		_, _ = io.WriteString(conn, strings.TrimSpace("+CONTINUE "+newID)+"\r\n")
+		_, _ = io.WriteString(conn, "+CONTINUE\r\n")
 		_, _ = io.Copy(io.Discard, conn) // until the replica disconnects
 	}
 }

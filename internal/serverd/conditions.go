@@ -24,7 +24,6 @@ func (s *supervisor) conditionArguments() (args []string) {
 		{Code: membership.StopRequested, Text: s.stopRequest()},
 		{Code: membership.StopTimeout, Text: s.reportedStopTimeout()},
 		{Code: membership.FinalOffset, Text: s.finalOffset},
-		{Code: membership.Label, Text: s.data.label.name},
 		s.overdueBackup(),
 		{Code: membership.LastBackup, Text: s.lastBackup()},
 		{Code: membership.Revision, Text: s.revision()},

@@ -3,7 +3,6 @@ package serverd
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -35,7 +34,6 @@ type dataState struct {
 	leftBehind *[]stamp
 	// isDamaged says that the stop has found append-only files that may not load.
 	isDamaged bool
-	label     labelState
 
 	reports []membership.Report // of the latest registration before the final snapshot
 	// replacedSettings has the operator's values of the settings that the supervisor has changed temporarily.
@@ -73,11 +71,6 @@ func (s *supervisor) chooseData() error {
 		MayServe:          s.mayServeAtStart,
 		SnapshotBytes:     s.data.seen.Size,
 	}
-	if s.data.record.Labelled.areIgnoredBy(found) {
-		return errors.New("its data is only in its append-only files, which appendonly no ignores; " +
-			"start it once with appendonly yes and save on, so that its next stop saves a snapshot")
-	}
-	s.expectLabel(appendOnly)
 	switch found.Decide() {
 	case membership.KeepSnapshot:
 		kept := files.keptPath()
@@ -117,26 +110,11 @@ func (s *supervisor) startFromSnapshot() error {
 	s.Log.Info("starting from the snapshot, and then writing a new append-only file", "snapshot", files.snapshot)
 	s.data.notDurable = "the server is loading its snapshot"
 	s.config.options = append(s.config.options, "--appendonly", "no")
-	s.markPreparing()
-	return nil
-}
-
-// markPreparing runs before the server starts, and restorePriority undoes it.
-func (s *supervisor) markPreparing() {
 	// Priority 0 forbids a promotion, which the marker would allow.
 	if s.config.priority() != "0" {
 		s.config.options = append(s.config.options, "--replica-priority", strconv.Itoa(membership.PreparingPriority))
 	}
-}
-
-func (s *supervisor) restorePriority(ctx context.Context, info reply.Fields) error {
-	// A priority that was set in the meantime stays. A master does not report its own.
-	hasMarker := info["role"] == "master" || info.Number("slave_priority") == membership.PreparingPriority
-	if !hasMarker || s.stopping {
-		return nil
-	}
-	_, err := s.command(ctx, "CONFIG", "SET", "replica-priority", s.config.priority())
-	return err
+	return nil
 }
 
 func (c *serverConfig) priority() string {
@@ -173,7 +151,6 @@ func (s *supervisor) pollData(ctx context.Context) (reply.Fields, error) {
 	s.data.loaded = s.data.loaded || info["loading"] == "0"
 	s.hasLoaded.Store(s.data.loaded)
 	s.followStart(ctx, info)
-	s.settleLabel(ctx, info)
 	if s.data.notDurable != "" && info["loading"] == "0" {
 		s.data.notDurable = s.enableAppendOnly(ctx, info)
 		s.pauseUntilDurable(ctx, info)
@@ -270,9 +247,13 @@ func (s *supervisor) enableAppendOnly(ctx context.Context, info reply.Fields) st
 	if isRewriting(info) {
 		return textWriting
 	}
-	err := s.restorePriority(ctx, info)
-	if err != nil {
-		return "cannot restore replica-priority: " + err.Error()
+	// A priority that was set in the meantime stays. A master does not report its own.
+	hasMarker := info["role"] == "master" || info.Number("slave_priority") == membership.PreparingPriority
+	if hasMarker && !s.stopping {
+		_, err := s.command(ctx, "CONFIG", "SET", "replica-priority", s.config.priority())
+		if err != nil {
+			return "cannot restore replica-priority: " + err.Error()
+		}
 	}
 	s.Log.Info("the append-only file is complete")
 	return ""

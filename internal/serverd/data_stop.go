@@ -195,10 +195,6 @@ func (s *supervisor) recordExit(status int) {
 		}
 		return
 	}
-	if s.data.label.isFinal {
-		s.recordLabel()
-		return
-	}
 	record := snapshotRecord{Snapshot: stampOf(s.data.files.snapshot)}
 	if !record.Snapshot.exists() || record.Snapshot == s.data.seen {
 		return

@@ -54,7 +54,6 @@ type snapshotRecord struct {
 	// SyncMaster says that the server stopped as the master of a synchronous group.
 	SyncMaster bool           `json:"sync_master,omitempty"`
 	Abandoned  abandonedFiles `json:"abandoned,omitzero"`
-	Labelled   labelledFiles  `json:"labelled,omitzero"`
 }
 
 // dataFiles are the paths of a server's data.
@@ -173,7 +172,7 @@ func (f dataFiles) writeRecord(record snapshotRecord) error {
 	}
 	// The stamps must still match after a power cut, and a server syncs its files' content but not their times.
 	stamped := []string{f.snapshot}
-	for _, part := range slices.Concat(record.AppendOnly, record.Abandoned.Files, record.Labelled.Files) {
+	for _, part := range slices.Concat(record.AppendOnly, record.Abandoned.Files) {
 		stamped = append(stamped, f.single, filepath.Join(filepath.Dir(f.manifest), part.Name))
 	}
 	for _, path := range stamped {

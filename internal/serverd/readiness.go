@@ -37,7 +37,7 @@ func (s *supervisor) trackReadiness(ctx context.Context) {
 		period = slowPoll
 		if reason == "" {
 			readyAt = time.Now()
-		} else if time.Since(readyAt) < fastPollTime || s.data.label.isAwaited {
+		} else if time.Since(readyAt) < fastPollTime {
 			period = fastPoll
 		}
 	}

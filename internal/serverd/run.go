@@ -148,7 +148,7 @@ func (s *supervisor) runServer(signals <-chan os.Signal) (status int, err error)
 	s.openJournal()
 	s.permitVectorReplay(context.Background())
 	lines := append(slices.Concat(s.config.bufferDefaults(), s.config.lines), "unixsocket "+syntax.RedisWord(s.control.socket),
-		"user "+localUser+" on "+acl.HashRule(s.control.password)+" +info +client|setname +config|get +config|set +acl|setuser +acl|deluser +shutdown +replicaof +bgrewriteaof +client|pause +client|unpause +multi +exec\n")
+		"user "+localUser+" on "+acl.HashRule(s.control.password)+" +info +client|setname +config|get +config|set +acl|setuser +acl|deluser +shutdown +replicaof +bgrewriteaof +client|pause +client|unpause\n")
 	staleSocket := modifiedAt(s.control.socket)
 	log := s.config.newLog()
 	server, err := startChild(s.config.program, s.config.arguments(s.address.Host), strings.Join(lines, "\n"), &log.output)
@@ -233,8 +233,8 @@ func (s *supervisor) supervise(running context.Context, server *child, signals <
 	}
 	workers.Go(func() {
 		s.trackReadiness(serving)
-		isMaster := running.Err() == nil && s.leave(leaving)
-		if running.Err() == nil && !s.stopWithLabel(running, isMaster) {
+		if running.Err() == nil {
+			s.leave(leaving)
 			pid := s.data.lastInfo["process_id"]
 			workers.Go(func() {
 				if s.followFinalSave(running, pid) {

@@ -69,7 +69,6 @@ func (s *supervisor) handleFailedStart(ctx context.Context, status int, listened
 	failure := failedStart("cannot load its damaged file "+filepath.Base(damaged), s.moveAdvice()+" "+s.salvageAdvice(damaged))
 	reports := s.reportStartFailure(ctx, failure)
 	if !membership.MostReport(reports, membership.Spare) {
-		s.keepUnusedLabel()
 		s.Log.Error("the server's data may be the only copy, because the group is not serving; the server "+withStep(failure), "file", damaged)
 		return
 	}

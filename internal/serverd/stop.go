@@ -21,16 +21,15 @@ const (
 	extendStop = "EXTEND_TIMEOUT_USEC=600000000"
 )
 
-// leave returns when the group no longer needs the server, or cannot do without it in time. It reports
-// whether the server is then still the master.
+// leave returns when the group no longer needs the server, or cannot do without it in time.
 //
 // Rule: M-12.
-func (s *supervisor) leave(ctx context.Context) (isMaster bool) {
-	s.stopping, s.data.label = true, labelState{}
+func (s *supervisor) leave(ctx context.Context) {
+	s.stopping = true
 	s.setReadiness("the server is stopping")
 	s.notify(daemon.SdNotifyStopping)
 	if s.runID == "" {
-		return false
+		return
 	}
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, s.RewriteWait+s.StopTimeout)
@@ -43,7 +42,6 @@ func (s *supervisor) leave(ctx context.Context) (isMaster bool) {
 		// In this order, a failover either sees priority 0, or shows in the reports or in the role.
 		// Without CONFIG, the remaining steps still work for one server at a time.
 		_, _ = s.command(ctx, "CONFIG", "SET", "replica-priority", "0")
-		s.readLabel(ctx)
 		reports := s.register(ctx)
 		s.data.reports = reports
 		info, err := s.info(ctx)
@@ -52,7 +50,7 @@ func (s *supervisor) leave(ctx context.Context) (isMaster bool) {
 			continue
 		}
 		now := time.Now()
-		isMaster = info.Role == replication.Master || info.Failover > replication.NoFailover
+		isMaster := info.Role == replication.Master || info.Failover > replication.NoFailover
 		// A master that has stopped needs no replica, although the Sentinels may not have noticed yet.
 		isNeeded := info.LinkUp && membership.AnyReports(reports, membership.Needed)
 		if isNeeded {
@@ -79,7 +77,7 @@ func (s *supervisor) leave(ctx context.Context) (isMaster bool) {
 		switch stopping.Next() {
 		case membership.StopNow:
 			s.Log.Info("stopping the server", "master", isMaster)
-			return isMaster
+			return
 		case membership.MoveMaster:
 			if len(moving) == 0 {
 				s.startMove(ctx, round, moving)
@@ -89,7 +87,6 @@ func (s *supervisor) leave(ctx context.Context) (isMaster bool) {
 		pause(ctx, fastPoll)
 	}
 	s.Log.Warn("stopping the server without waiting any longer; if it is the master, the Sentinels will fail over", "stop-timeout", s.StopTimeout)
-	return isMaster
 }
 
 // startMove moves the master in the background, because its replicas may begin to stop meanwhile.

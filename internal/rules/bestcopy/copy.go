@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"gosentinel/internal/rules/membership"
 	"gosentinel/replication"
 )
 
@@ -54,13 +53,6 @@ func OffsetIn(replID string, in *replication.Info) int64 {
 		return min(in.MasterOffset, in.SecondOffset-1)
 	}
 	return -1
-}
-
-// LabelledIn is OffsetIn for a server that has a label, or has been promoted from one.
-//
-// Rule: M-146.
-func LabelledIn(replID string, in *replication.Info) int64 {
-	return max(membership.LabelledOffset(in.ReplID, replID), membership.LabelledOffset(in.ReplID2, replID))
 }
 
 // locator finds the place of a copy in the group's history.

@@ -62,16 +62,6 @@ func (b Bug) Affects(v replication.Version, c Copy) bool {
 	return slices.Contains(b.Versions, nearest)
 }
 
-// ReplaysLikeReplica reports whether a replay on version v loses no value, and has no bug that a prompt
-// replica lacks. A restart from the append-only file then changes the data no more than a switchover does.
-//
-// Rule: M-145.
-func ReplaysLikeReplica(v replication.Version) bool {
-	return v.Known() && !slices.ContainsFunc(Bugs, func(b Bug) bool {
-		return b.Affects(v, Replay) && (b.LosesValues || !b.Affects(v, PromptReplica))
-	})
-}
-
 func isOlder(a, b replication.Version) bool {
 	return a.Major < b.Major || (a.Major == b.Major && a.Minor < b.Minor)
 }

@@ -19,8 +19,6 @@ type Server struct {
 	// Copy is the place of its data in the replication history that the Sentinel has saved, which
 	// goes further back than a record. Only a cold start uses it.
 	Copy bestcopy.Copy
-	// AwaitsLabel says that its supervisor is about to restore its position. Only a cold start uses it.
-	AwaitsLabel bool
 	// Stopped says that its host refuses connections.
 	Stopped bool
 	// Stalled says that the master lists it as a replica that has stopped acknowledging.

@@ -20,10 +20,6 @@ func (s *selection) recover() Choice {
 	if s.members.Required >= 0 || master.Standing != Restarted {
 		return none
 	}
-	// A replica that is pointed to the new master before it has its label needs a full sync.
-	if slices.ContainsFunc(s.servers, func(server Server) bool { return server.AwaitsLabel }) {
-		return none
-	}
 	if s.hasCompleteFile(master.Server) {
 		return Choice{Server: master.Server, Basis: DurableMaster, Awaited: bestcopy.None}
 	}
@@ -123,7 +119,7 @@ func (s *selection) best(entries []bestcopy.Entry, basis Basis) Choice {
 func (s *selection) entry(k int) bestcopy.Entry {
 	server, report := &s.servers[k], s.members.Of(k)
 	e := bestcopy.Entry{Server: k, Info: server.Info, Copy: server.Copy, WasMaster: k == s.members.Reports[0].Server}
-	offset := max(s.Offset(server), bestcopy.LabelledIn(s.ReplID, server.Info))
+	offset := s.Offset(server)
 	if offset >= 0 {
 		e.Copy = bestcopy.Copy{Era: recordEra, Offset: offset}
 	}
