@@ -108,3 +108,13 @@ func TestARemoteProxyKeepsItsBarriers(t *testing.T) {
 		require.False(t, g.ReadsAlone(0))
 	}
 }
+
+// Rule: SY-30.
+func TestAProbeOfAnotherHistoryNeedsABarrier(t *testing.T) {
+	g := newGroup(t)
+	g.run()
+	g.replID, g.offset = otherReplID, 0
+	p := g.read()
+	require.False(t, g.Covers(p))
+	require.Zero(t, g.BarrierAt(p, false))
+}
