@@ -34,8 +34,8 @@ type Query uint64
 // ReadsAlone reports whether a read should leave with only a probe. reachable is the number of
 // member replicas that the caller can query. One that it cannot query may be the nearest, and
 // would then confirm a barrier sooner than the others reply.
-func (b *Barrier) ReadsAlone(reachable int) bool {
-	return b.record.On() && reachable >= max(b.record.Replicas, b.health.online) && b.timing.prefersQueries()
+func (b *Barrier) ReadsAlone(now time.Duration, reachable int) bool {
+	return b.record.On() && reachable >= max(b.record.Replicas, b.health.online) && b.timing.prefersQueries(now)
 }
 
 // Querying reports whether reads should wait for the queries in flight. busy is the number of responsive
@@ -44,7 +44,7 @@ func (b *Barrier) Querying(busy, idle int) bool { return busy > 0 && idle < b.re
 
 // QueryDue reports whether the caller should send InfoCommand to each member replica, and pass the
 // replies to Attest. querying is the result of Querying.
-func (b *Barrier) QueryDue(querying bool) (q Query, isDue bool) {
+func (b *Barrier) QueryDue(now time.Duration, querying bool) (q Query, isDue bool) {
 	s := &b.queries
 	switch {
 	case s.needed <= b.committed:
@@ -55,6 +55,7 @@ func (b *Barrier) QueryDue(querying bool) (q Query, isDue bool) {
 		return 0, false
 	default:
 		s.repeats++
+		b.timing.queryFellShort(now)
 	}
 	return Query(b.record.Epoch), true
 }

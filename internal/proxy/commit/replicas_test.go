@@ -22,7 +22,7 @@ func (g *group) read() *Probe {
 }
 
 func (g *group) query() Query {
-	q, isDue := g.QueryDue(true)
+	q, isDue := g.QueryDue(g.now, true)
 	require.True(g.t, isDue)
 	return q
 }
@@ -76,7 +76,7 @@ func TestWhenAReadNeedsAQueryOrABarrier(t *testing.T) {
 	g.offset += 30
 	early := g.NewProbe(g.now, false)
 	g.Measure(early, g.now, g.infoText(), false)
-	_, isDue := g.QueryDue(true)
+	_, isDue := g.QueryDue(g.now, true)
 	require.False(t, isDue, "a barrier has left with that probe")
 	require.Zero(t, g.BarrierAt(early, true))
 	require.Zero(t, g.BarrierAt(nil, true))
@@ -84,10 +84,10 @@ func TestWhenAReadNeedsAQueryOrABarrier(t *testing.T) {
 
 	p := g.read()
 	g.query()
-	_, isDue = g.QueryDue(true)
+	_, isDue = g.QueryDue(g.now, true)
 	require.False(t, isDue, "one is in flight")
 	for repeat := range maxRepeats + 1 {
-		_, isDue = g.QueryDue(false)
+		_, isDue = g.QueryDue(g.now, false)
 		require.Equal(t, repeat < maxRepeats, isDue)
 	}
 	require.Equal(t, g.now+retryPause, g.BarrierAt(p, true))
@@ -104,8 +104,8 @@ func TestARemoteProxyKeepsItsBarriers(t *testing.T) {
 		g := newGroup(t)
 		g.timing.finish(c.toMaster + c.toReplicas)
 		g.Measure(g.NewProbe(g.now, false), g.now+c.toMaster, g.infoText(), false)
-		require.Equal(t, c.alone, g.ReadsAlone(1), c)
-		require.False(t, g.ReadsAlone(0))
+		require.Equal(t, c.alone, g.ReadsAlone(g.now, 1), c)
+		require.False(t, g.ReadsAlone(g.now, 0))
 	}
 }
 
@@ -117,4 +117,18 @@ func TestAProbeOfAnotherHistoryNeedsABarrier(t *testing.T) {
 	p := g.read()
 	require.False(t, g.Covers(p))
 	require.Zero(t, g.BarrierAt(p, false))
+}
+
+// Rule: SY-30.
+func TestDistantReplicasThatLagGetBarriersForAWhile(t *testing.T) {
+	for roundTrip, isDistant := range map[time.Duration]bool{2 * time.Millisecond: false, 20 * time.Millisecond: true} {
+		g := newGroup(t)
+		g.timing.finish(roundTrip)
+		g.read()
+		g.query()
+		require.True(t, g.ReadsAlone(g.now, 1))
+		g.QueryDue(g.now, false)
+		require.Equal(t, !isDistant, g.ReadsAlone(g.now, 1), roundTrip)
+		require.True(t, g.ReadsAlone(g.now+time.Second, 1))
+	}
 }

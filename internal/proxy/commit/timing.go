@@ -15,6 +15,10 @@ const (
 	MaxFlights = 8
 	// nearby is the resolution of the proxy's timers, so barriers that take less cannot be spread.
 	nearby = time.Millisecond
+	// distant is a round trip to the replicas that load alone does not explain.
+	distant = 5 * time.Millisecond
+	// barrierSpell is the number of round trips for which reads use barriers after a query has fallen short.
+	barrierSpell = 50
 	// crowd is the number of replies per barrier from which clients queue for the CPU in a nearby group.
 	crowd = 4
 	// maxBatch lets a client that remains alone have early barriers again after about a dozen commands.
@@ -29,7 +33,8 @@ type timing struct {
 	// took is the time of the last barrier to finish, and floor estimates the network's share of it.
 	took, floor time.Duration
 	// toMaster is the shortest time of a probe. It never rises, because a busy master is not a distant one.
-	toMaster time.Duration
+	toMaster      time.Duration
+	barriersUntil time.Duration // reads leave with barriers until then
 	// replies have arrived since the newest barrier or read's probe left, and batch is the recent peak of that number.
 	replies, batch int
 }
@@ -56,9 +61,20 @@ func (t *timing) probed(took time.Duration) { t.toMaster = min(cmp.Or(t.toMaster
 
 // prefersQueries is false for a proxy that is over twice as far from the master as the replicas are.
 // A barrier that leaves with its read costs it little, and a query could double the read's time.
-func (t *timing) prefersQueries() bool {
+func (t *timing) prefersQueries(now time.Duration) bool {
+	if now < t.barriersUntil {
+		return false
+	}
 	toReplicas := t.floor - t.toMaster
 	return t.toMaster < nearby || t.toMaster <= 2*toReplicas
+}
+
+// queryFellShort returns to barriers for a while if the replicas are distant. A large write delays the
+// replication stream, which a barrier follows, but each query that overtakes it costs another round trip.
+func (t *timing) queryFellShort(now time.Duration) {
+	if t.floor-t.toMaster >= distant {
+		t.barriersUntil = now + barrierSpell*t.floor
+	}
 }
 
 // queryTimeout covers a probe and a query. No replica is farther away than a barrier travels.

@@ -61,7 +61,7 @@ func (u *upstream) readsAlone() bool {
 			m.retryAt = w.now + memberRetry
 		}
 	}
-	return u.barrier.ReadsAlone(usable)
+	return u.barrier.ReadsAlone(w.now, usable)
 }
 
 func (b *barrier) isQuerying() bool {
@@ -83,7 +83,7 @@ func (u *upstream) queryMembers() {
 	if len(b.held) == 0 {
 		return
 	}
-	query, isDue := b.QueryDue(b.isQuerying())
+	query, isDue := b.QueryDue(w.now, b.isQuerying())
 	if !isDue {
 		return
 	}

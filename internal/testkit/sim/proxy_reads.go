@@ -45,7 +45,7 @@ func (w *World) AddReadingProxy(group, ip string, seed uint64) *Proxy {
 // probeRead follows a read that has just been sent, if enough replicas can confirm it.
 func (p *Proxy) probeRead(b *backend, op *operation) {
 	g := &b.barrier
-	if !g.ReadsAlone(p.connectReplicas(g)) {
+	if !g.ReadsAlone(p.clock(), p.connectReplicas(g)) {
 		return
 	}
 	op.probe = g.NewProbe(p.clock(), true)
@@ -78,7 +78,7 @@ func (p *Proxy) measure(g *barrier, m *msg) {
 }
 
 func (p *Proxy) queryReplicas(g *barrier) {
-	query, isDue := g.QueryDue(g.isQuerying())
+	query, isDue := g.QueryDue(p.clock(), g.isQuerying())
 	for _, l := range g.replicas {
 		if isDue && l.up {
 			l.queries = append(l.queries, query)
