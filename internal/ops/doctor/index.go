@@ -8,6 +8,7 @@ type index struct {
 	mostPeers      map[clusterView]int // the most peers that a Sentinel knows at any shard
 	instancesAt    addressIndex        // positions in Instances
 	groupsAt       addressIndex        // positions in groups, by each address that a view names
+	hasRemoteNode  bool                // some group has an address that is neither loopback nor unspecified
 }
 
 type clusterView struct {
@@ -73,6 +74,7 @@ func (l *look) indexClusters() {
 // indexAddresses needs the groups in their final order.
 func (l *look) indexAddresses() {
 	l.instancesAt, l.groupsAt = addressIndex{}, addressIndex{}
+	l.hasRemoteNode = slices.ContainsFunc(l.groups, func(g group) bool { return g.far(l) })
 	for k := range l.Instances {
 		l.record(l.instancesAt, l.Instances[k].Address, k)
 	}

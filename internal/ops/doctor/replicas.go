@@ -128,7 +128,7 @@ func isHere(host string) (loopback, none bool) {
 // others are elsewhere.
 func (l *look) leadsHome(host string) bool {
 	loopback, none := isHere(l.host(host))
-	return none || loopback && slices.ContainsFunc(l.groups, func(g group) bool { return g.far(l) })
+	return none || loopback && l.hasRemoteNode
 }
 
 // far tells whether somebody of a group is known by an address that leads elsewhere.

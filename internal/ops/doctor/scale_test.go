@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -62,6 +63,30 @@ func TestWorkForEachGroupIsConstant(t *testing.T) {
 		return testing.AllocsPerRun(1, func() { Run(f, Checks) }) / float64(n)
 	}
 	require.Less(t, perGroup(100), 1.1*perGroup(20))
+}
+
+// onLoopback makes every host of fleetWithDeadHost resolve to a loopback address.
+func onLoopback(f *Facts) *Facts {
+	for _, v := range newLook(f).groups[0].views {
+		for _, node := range slices.Concat([]Fields{v.Fields}, v.Replicas, v.Sentinels) {
+			f.Names = append(f.Names, Name{Host: node["ip"], Answers: [][]string{{strings.Replace(node["ip"], "10.", "127.", 1)}}})
+		}
+	}
+	return f
+}
+
+// A loopback address is a fault only if some group has a remote one, which must not be searched for each time.
+func TestWorkForEachGroupIsConstantOnLoopback(t *testing.T) {
+	perGroup := func(n int) float64 {
+		f := onLoopback(fleetWithDeadHost(n, false))
+		return testing.AllocsPerRun(1, func() { Run(f, Checks) }) / float64(n)
+	}
+	require.Less(t, perGroup(100), 1.1*perGroup(20))
+
+	f := onLoopback(fleetWithDeadHost(3, false))
+	require.False(t, newLook(f).leadsHome("127.0.0.1"))
+	f.Sentinels[0].Masters[2].Replicas[0]["ip"] = "192.0.2.1"
+	require.True(t, newLook(f).leadsHome("127.0.0.1"))
 }
 
 // The time for each group should not depend on their number.
