@@ -172,12 +172,12 @@ func (l *look) tlsBlocked(address string) (evidence []string) {
 }
 
 func (l *look) tlsMismatch() {
-	var seen []string
+	seen := map[string]bool{}
 	judge := func(address, kind, mismatch string) {
-		if slices.Contains(seen, address) {
+		if seen[address] {
 			return
 		}
-		seen = append(seen, address)
+		seen[address] = true
 		if evidence := l.tlsBlocked(address); evidence != nil {
 			l.find(Error, address, "this "+kind+" is running, but a TLS mismatch keeps Sentinels from connecting to it", steps(
 				note("with `tls-replication yes`, Sentinels use TLS for every server and peer; with `no`, for none. This node must announce the matching port (tls-port or port)"),

@@ -89,10 +89,24 @@ func TestWorkForEachGroupIsConstantOnLoopback(t *testing.T) {
 	require.True(t, newLook(f).leadsHome("127.0.0.1"))
 }
 
+func TestRelayedProblemIsComparedWithFindingsOfItsOwnGroup(t *testing.T) {
+	l := newLook(fleetWithDeadHost(20, false))
+	details, s := l.preview(detailedBy["replica-down"]), &l.Sentinels[0]
+	require.GreaterOrEqual(t, len(details), 20)
+	x := l.indexSubjects(details)
+	for _, p := range s.Problems {
+		candidates := l.subjectCandidates(x, s, p)
+		require.Less(t, len(candidates), 5)
+		for k, f := range details {
+			require.Equal(t, l.sharesSubject(f, s, p), slices.Contains(candidates, k), f.Subject)
+		}
+	}
+}
+
 // The time for each group should not depend on their number.
 func BenchmarkDeadHost(b *testing.B) {
 	for _, isCluster := range []bool{false, true} {
-		for _, n := range []int{100, 1000} {
+		for _, n := range []int{30, 300, 3000} {
 			b.Run(fmt.Sprintf("cluster=%t/groups=%d", isCluster, n), func(b *testing.B) {
 				f := fleetWithDeadHost(n, isCluster)
 				b.ReportAllocs()
