@@ -1,6 +1,9 @@
 package doctor
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // index lets a check look up one shard or address without reading the facts of all groups.
 type index struct {
@@ -88,4 +91,49 @@ func (l *look) indexAddresses() {
 			}
 		}
 	}
+}
+
+// findingIndex lets ByCause look up the findings that a problem can explain.
+type findingIndex struct {
+	all       []*Finding
+	remaining []int            // includes every position that is not linked
+	bySubject addressIndex     // for subjects that are processes
+	byTarget  map[string][]int // by the master or cluster of the subject, and of the relayed finding
+}
+
+func (l *look) indexFindings(results []Result) *findingIndex {
+	x := &findingIndex{bySubject: addressIndex{}, byTarget: map[string][]int{}}
+	for _, r := range results {
+		for j := range r.Findings {
+			f, k := &r.Findings[j], len(x.all)
+			x.all, x.remaining = append(x.all, f), append(x.remaining, k)
+			l.record(x.bySubject, f.Subject, k)
+			subject, _, _ := strings.Cut(f.Subject, " at ")
+			for _, target := range []string{l.target(subject), l.target(f.relayed.Master)} {
+				x.byTarget[target] = append(x.byTarget[target], k)
+			}
+		}
+	}
+	return x
+}
+
+func (x *findingIndex) isLinked(position int) bool { return x.all[position].isLinked() }
+
+// unlinked returns the ascending positions of the findings that are neither a cause nor a symptom.
+func (x *findingIndex) unlinked() []int {
+	x.remaining = slices.DeleteFunc(x.remaining, x.isLinked)
+	return x.remaining
+}
+
+// findingsAbout returns the ascending positions of the unlinked findings about a group, its cluster or
+// some addresses. It can return others too, so the caller still compares.
+func (l *look) findingsAbout(x *findingIndex, g group, addresses []string) []int {
+	target := l.target(g.name)
+	x.byTarget[target] = slices.DeleteFunc(x.byTarget[target], x.isLinked) // all shards of a cluster read this list
+	positions := slices.Clone(x.byTarget[target])
+	for _, address := range addresses {
+		positions = append(positions, l.candidates(x.bySubject, address)...)
+	}
+	slices.Sort(positions)
+	return slices.Compact(positions)
 }

@@ -103,6 +103,17 @@ func TestRelayedProblemIsComparedWithFindingsOfItsOwnGroup(t *testing.T) {
 	}
 }
 
+func TestCauseIsComparedWithFindingsOfItsOwnGroup(t *testing.T) {
+	compared := func(n int) int {
+		f := fleetWithDeadHost(n, false)
+		l := newLook(f)
+		g := l.groups[0]
+		return len(l.findingsAbout(l.indexFindings(Run(f, Checks)), g, g.diagnosis().Problems[0].Addresses))
+	}
+	require.Positive(t, compared(2))
+	require.Equal(t, compared(2), compared(20))
+}
+
 // The time for each group should not depend on their number.
 func BenchmarkDeadHost(b *testing.B) {
 	for _, isCluster := range []bool{false, true} {
