@@ -55,7 +55,7 @@ func (b *Barrier) QueryDue(now time.Duration, querying bool) (q Query, isDue boo
 		return 0, false
 	default:
 		s.repeats++
-		b.timing.queryFellShort(now)
+		b.timing.queryFellShort(now, s.needed-b.committed)
 	}
 	return Query(b.record.Epoch), true
 }

@@ -121,14 +121,28 @@ func TestAProbeOfAnotherHistoryNeedsABarrier(t *testing.T) {
 
 // Rule: SY-30.
 func TestDistantReplicasThatLagGetBarriersForAWhile(t *testing.T) {
-	for roundTrip, isDistant := range map[time.Duration]bool{2 * time.Millisecond: false, 20 * time.Millisecond: true} {
+	const ms = time.Millisecond
+	for _, c := range []struct {
+		roundTrip time.Duration
+		written   int64
+		alone     bool
+	}{{2 * ms, 200_000, true}, {20 * ms, 100, true}, {20 * ms, 200_000, false}} {
 		g := newGroup(t)
-		g.timing.finish(roundTrip)
+		g.timing.finish(c.roundTrip)
+		g.offset += c.written
 		g.read()
 		g.query()
 		require.True(t, g.ReadsAlone(g.now, 1))
 		g.QueryDue(g.now, false)
-		require.Equal(t, !isDistant, g.ReadsAlone(g.now, 1), roundTrip)
+		require.Equal(t, c.alone, g.ReadsAlone(g.now, 1), c)
 		require.True(t, g.ReadsAlone(g.now+time.Second, 1))
 	}
+}
+
+// Rule: SY-30.
+func TestQueriesHaveTimeForARouteThatHasGrown(t *testing.T) {
+	g := newGroup(t)
+	g.timing.finish(time.Millisecond)
+	g.timing.finish(100 * time.Millisecond)
+	require.Greater(t, g.BarrierAt(g.read(), true), g.now+100*time.Millisecond)
 }

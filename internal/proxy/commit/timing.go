@@ -71,14 +71,16 @@ func (t *timing) prefersQueries(now time.Duration) bool {
 
 // queryFellShort returns to barriers for a while if the replicas are distant. A large write delays the
 // replication stream, which a barrier follows, but each query that overtakes it costs another round trip.
-func (t *timing) queryFellShort(now time.Duration) {
-	if t.floor-t.toMaster >= distant {
+// A few missing bytes, such as a hello, only show a close race.
+func (t *timing) queryFellShort(now time.Duration, missingBytes int64) {
+	if missingBytes > freeBytes && t.floor-t.toMaster >= distant {
 		t.barriersUntil = now + barrierSpell*t.floor
 	}
 }
 
-// queryTimeout covers a probe and a query. No replica is farther away than a barrier travels.
-func (t *timing) queryTimeout() time.Duration { return 2*t.floor + retryPause }
+// queryTimeout covers a probe and a query. No replica is farther away than a barrier travels. The floor
+// follows a longer route too slowly: each early barrier would move the offset, and make the next read wait too.
+func (t *timing) queryTimeout() time.Duration { return 2*t.took + retryPause }
 
 // nextOverlap spreads barriers evenly. In a nearby group, one overlaps only another that is late.
 func (t *timing) nextOverlap() time.Duration {
