@@ -2,6 +2,7 @@
 
 import { useEffect, useState } from 'preact/hooks';
 import { Cluster } from './cluster.mjs';
+import { Commands } from './command.mjs';
 import { Outage, Problems } from './diagnosis.mjs';
 import { bytes, date, duration, number, plural, pongAge } from './format.mjs';
 import { Lanes, nameOfMark, outcome, toneOfMark } from './lanes.mjs';
@@ -13,36 +14,14 @@ import { Views } from './connectivity.mjs';
 
 const listed = 30; // reports
 
-/** A name as one shell word. The shell turns the API's escapes back into bytes. */
-const shellWord = name => /^[\w./:@-]+$/.test(name) ? name : `'${name.replaceAll("'", "'\\''").replace(/\\x([89a-f][\da-f]|5c)/g, "'$$'$&''")}'`;
-
-/** Omits failovers that would be refused. A shard or a synchronous group needs votes even for a manual one. */
-function commandsFor(m) {
-  const hasVotes = m.sentinels_usable >= m.needed;
-  const isRefused = m.sync ? !hasVotes || m.is === 'blocked' : !hasVotes && m.cluster;
-  if (!m.replicas_promotable || m.is === 'failing' || isRefused) return ['explain'];
-  return ['explain', ...hasVotes && !isSilent(m) ? ['failover --coordinated'] : [], 'failover'];
-}
-
-/** A command to copy. */
-function Command({ text }) {
-  const [copied, set] = useState(false);
-  const copy = async () => {
-    await navigator.clipboard.writeText(text);
-    set(true);
-    setTimeout(set, 1500, false);
-  };
-  return html`<button onClick=${copy} title="Copy"><code>${text}</code>${copied ? html`<${Glyph} shape="tick" tone="ok" /><span class="vh">copied</span>` : html`<${Glyph} shape="copy" />`}</button>`;
-}
-
 const Fact = ({ name, children, more }) => html`<div><dt>${name}</dt><dd class="num">${children}${more && html` <small>${more}</small>`}</dd></div>`;
 
 const Pong = ({ m, limit }) => html`<${Fact} name="last PONG" more=${limit && `limit ${duration(+limit)}`}>${pongAge(m, useSilence(m))}<//>`;
 
 const sections = [['', 'Overview'], ['failovers', 'Failovers'], ['explain', 'Explain'], ['events', 'Events'], ['settings', 'Settings']];
 
-function Verdict({ m, detail, sentence, last, part, count, program, isOnly, hasSummary }) {
-  const { shape, tone, word } = states[m.is], up = m.state === 'up', commands = commandsFor(m);
+function Verdict({ m, detail, sentence, last, part, count, isOnly, hasSummary }) {
+  const { shape, tone, word } = states[m.is], up = m.state === 'up';
   const switched = last?.result === 'switched' && last.to === m.address;
   const now = detail || m, outage = now.diagnosis?.outage;
   return html`<section class="panel" aria-label="Status">
@@ -53,7 +32,7 @@ function Verdict({ m, detail, sentence, last, part, count, program, isOnly, hasS
       <${Outage} text=${outage} /><${Problems} m=${now} isInSummary=${hasSummary} />
       <p class="say"><b class="mono">${m.address}</b>${!outage && html`: <${Text} text=${sentence} />`}. ${switched && html`It replaced <span class="mono">${last.from}</span> at <${Time} at=${last.ended || last.began} />${last.phases?.writable_us > 0 && html` and was writable after <b>${duration(last.phases.writable_us / 1000)}</b>`}.`}</p>
       </div>
-      <div class="cmd">${commands.map(c => html`<${Command} text=${`${program} ${c} ${m.name[0] === '-' ? '-- ' : ''}${shellWord(m.name)}`} />`)}${commands.length > 2 && html`<span class="mute">--coordinated loses no writes</span>`}</div>
+      <${Commands} m=${m} />
       <dl class="facts">
         <${Fact} name="config epoch">${m.epoch}<//>
         <${Fact} name="Sentinels usable / known" more=${`${m.needed} needed, quorum ${m.quorum}`}>${m.sentinels_usable} / ${m.sentinels}<//>
@@ -172,7 +151,7 @@ export function Master({ store, name, part, id }) {
   const fresh = detail.value ? { ...detail.value, is: stateOf(detail.value), heard: detail.at } : m; // from one reply, so that its parts agree
   return html`
     ${m.cluster && html`<${Cluster} store=${store} name=${name} answer=${clusters} />`}
-    <${Verdict} m=${fresh} hasSummary=${!!clusters.value} detail=${detail.value} sentence=${fresh.why} last=${reports.find(r => r.result === 'switched')} part=${part} count=${reports.length} program=${shellWord(store.vitals.program || 'gosentinel')} isOnly=${store.masters.size === 1} />
+    <${Verdict} m=${fresh} hasSummary=${!!clusters.value} detail=${detail.value} sentence=${fresh.why} last=${reports.find(r => r.result === 'switched')} part=${part} count=${reports.length} isOnly=${store.masters.size === 1} />
     <${Servers} detail=${detail.value} error=${detail.error} />
     <${Proxies} all=${detail.value?.proxies} />
     ${shown && html`<${Lanes} report=${shown} us=${store.vitals.address} title=${id ? 'Failover' : 'Last failover'} /><${Choice} report=${shown} />`}
