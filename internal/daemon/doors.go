@@ -54,18 +54,33 @@ type access struct{ server *listener.Server }
 
 // Permit implements web.Access.
 func (a access) Permit(r *http.Request, commands ...[]string) error {
+	return webError(a.server.Permit(callerOf(r), commands...))
+}
+
+// Admit implements web.Access.
+func (a access) Admit(r *http.Request, revoke func(), commands ...[]string) (release func(), err error) {
+	release, err = a.server.Admit(callerOf(r), revoke, commands...)
+	return release, webError(err)
+}
+
+func callerOf(r *http.Request) listener.Caller {
 	who := listener.Caller{From: r.RemoteAddr}
+	if local, ok := r.Context().Value(http.LocalAddrContextKey).(net.Addr); ok {
+		who.To = local.String()
+	}
 	who.User, who.Password, who.Named = r.BasicAuth()
 	if host, _, err := net.SplitHostPort(r.RemoteAddr); err == nil {
 		ip := net.ParseIP(host)
 		who.Local = ip != nil && ip.IsLoopback()
 	}
-	err := a.server.Permit(who, commands...)
+	return who
+}
+
+func webError(err error) error {
 	if errors.Is(err, listener.ErrNoAuth) {
 		return web.ErrNoAuth
 	}
 	return err
-
 }
 
 // makeWeb makes what is served over HTTP, if that is wanted; nothing of it exists

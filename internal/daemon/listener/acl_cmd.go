@@ -177,7 +177,7 @@ func aclSetUser(c *client, _ *command.Command, args [][]byte) {
 //
 // Rule: K-6.4.
 func (s *Server) orphans() []*client {
-	return slices.DeleteFunc(s.all(), func(c *client) bool { return !c.user.Load().gone(s.o.Users) })
+	return slices.DeleteFunc(s.revocable(), func(c *client) bool { return !c.user.Load().gone(s.o.Users) })
 }
 
 // gone tells whether the user has been deleted, or replaced by another of its
@@ -188,7 +188,7 @@ func (l *login) gone(users *acl.Users) bool { return users.User(l.name) != l.Use
 // not have (any more). The caller holds usersMu.
 func (s *Server) listeningBeyond(user *acl.User) []*client {
 	var list []*client
-	for _, c := range s.all() {
+	for _, c := range s.revocable() {
 		if c.user.Load().User != user {
 			continue
 		}

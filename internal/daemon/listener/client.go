@@ -17,6 +17,9 @@ type client struct {
 	s  *Server
 	id uint64 // never used again
 
+	// revoke is set only for a request of Server.Admit, which has no socket, goroutine or id.
+	revoke func()
+
 	connection
 	session
 	pipeline

@@ -213,9 +213,10 @@ func (c *client) sayLines(list []*client) {
 }
 
 func clientKill(c *client, _ *command.Command, args [][]byte) {
+	killable := slices.DeleteFunc(c.s.revocable(), (*client).isGone)
 	if len(args) == 3 { // the old form: an address, which may be one's own
 		addr := string(args[2])
-		for _, other := range c.s.present() {
+		for _, other := range killable {
 			if other.addr == addr {
 				c.say(resp.OK)
 				c.end(other)
@@ -231,7 +232,7 @@ func clientKill(c *client, _ *command.Command, args [][]byte) {
 		return
 	}
 	killed := 0
-	for _, other := range c.s.present() {
+	for _, other := range killable {
 		if filter.matches(other) {
 			killed++
 			c.end(other)
@@ -244,6 +245,11 @@ func clientKill(c *client, _ *command.Command, args [][]byte) {
 func (c *client) end(other *client) {
 	if other == c {
 		c.leaving = true
+		return
+	}
+	if other.revoke != nil {
+		other.dead.Store(true)
+		other.revoke()
 		return
 	}
 	other.kill()

@@ -2,6 +2,8 @@ package listener
 
 import (
 	"errors"
+	"maps"
+	"slices"
 	"time"
 
 	"gosentinel/internal/wire/acl"
@@ -10,9 +12,9 @@ import (
 // Caller is somebody who asks on another way than a connection of ours, HTTP say.
 type Caller struct {
 	User, Password string
-	Named          bool // he has given a user and a password
-	Local          bool // he is on this machine
-	From           string
+	Named          bool   // he has given a user and a password
+	Local          bool   // he is on this machine
+	From, To       string // the remote and the local address
 }
 
 // Why somebody may not ask.
@@ -30,11 +32,56 @@ var (
 //
 // Rule: O-16, O-17.
 func (s *Server) Permit(who Caller, commands ...[]string) error {
-	if s.o.ProtectedMode && s.nopass.Load() && !who.Local {
-		return ErrProtected
-	}
 	s.usersMu.Lock()
 	defer s.usersMu.Unlock()
+	_, err := s.permit(who, commands)
+	return err
+}
+
+// Admit is Permit for a long-running request. Until release is called, the request counts as
+// a client that has run the commands: whatever would close that client calls revoke, before
+// the revoking command replies. revoke must not block, and may be called more than once.
+//
+// Rule: O-16a.
+func (s *Server) Admit(who Caller, revoke func(), commands ...[]string) (release func(), err error) {
+	// One critical section, so that a change of users either finds the request or precedes the check.
+	s.usersMu.Lock()
+	defer s.usersMu.Unlock()
+	user, err := s.permit(who, commands)
+	if err != nil {
+		return nil, err
+	}
+	c := &client{s: s, revoke: revoke, connection: connection{addr: who.From, laddr: who.To, born: s.uptime()}}
+	c.user.Store(loginOf(user))
+	c.active.Store(int64(c.born))
+	for _, words := range commands {
+		if words[0] == "psubscribe" {
+			c.subs.patterns = map[string]struct{}{words[1]: {}}
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.admitted[c] = struct{}{}
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.admitted, c)
+	}, nil
+}
+
+// revocable lists what ACL changes and CLIENT KILL apply to: clients, and the requests of Admit.
+func (s *Server) revocable() []*client {
+	list := s.all()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.AppendSeq(list, maps.Keys(s.admitted))
+}
+
+// permit returns the caller's user. It needs usersMu.
+func (s *Server) permit(who Caller, commands [][]string) (*acl.User, error) {
+	if s.o.ProtectedMode && s.nopass.Load() && !who.Local {
+		return nil, ErrProtected
+	}
 	deny := func(why acl.Reason, object string) {
 		s.aclLog.Add(time.Now().UnixMilli(), why, object, who.User, "addr="+who.From+" name=http")
 	}
@@ -53,7 +100,7 @@ func (s *Server) Permit(who Caller, commands ...[]string) error {
 			s.stats.deniedAuth.Add(1)
 			deny(acl.ReasonAuth, "HTTP")
 		}
-		return ErrNoAuth
+		return nil, ErrNoAuth
 	}
 	for _, words := range commands {
 		args := make([][]byte, len(words))
@@ -62,16 +109,16 @@ func (s *Server) Permit(who Caller, commands ...[]string) error {
 		}
 		cmd, err := s.o.Table.Lookup(args)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if why, _ := user.Check(cmd, args); why != acl.ReasonNone {
 			s.stats.deniedCmd.Add(1)
 			cmd = user.Missing(cmd, args)
 			deny(why, cmd.FullName)
-			return errors.New(acl.DeniedText(user, cmd, why))
+			return nil, errors.New(acl.DeniedText(user, cmd, why))
 		}
 	}
-	return nil
+	return user, nil
 }
 
 // Open tells whether nobody needs a password now.

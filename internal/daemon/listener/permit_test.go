@@ -1,10 +1,13 @@
 package listener
 
 import (
+	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/internal/wire/acl"
 	"gosentinel/internal/wire/resp"
 )
 
@@ -40,5 +43,42 @@ func TestHistoryIsAskedOfTheMemory(t *testing.T) {
 	})
 	c := w.dial()
 	c.ask("SENTINEL HISTORY mm", "$2\r\nmm\r\n")
+	require.Empty(t, w.loop.sizes())
+}
+
+type reloadUsers struct {
+	from  *acl.Users
+	names []string
+}
+
+func (*reloadUsers) Check() error { return nil }
+
+func (r *reloadUsers) Reload(adopt func(*acl.Users, []string)) error {
+	adopt(r.from, r.names)
+	return nil
+}
+
+// A reload, which is how apply changes users, revokes a request before it replies and without the event loop.
+//
+// Rule: O-16a.
+func TestReloadRevokesAdmittedRequests(t *testing.T) {
+	file := &reloadUsers{names: []string{"viewer"}}
+	w := start(t, func(o *Options) { o.Reloader = file })
+	c := w.dial()
+	for rules, ends := range map[string]bool{"": true, "on >pw resetchannels +@all": true, "on >pw >new &* +@all": false, "on >new &* +@all": false} {
+		c.ask("ACL SETUSER viewer reset on >pw &* +@all", "+OK\r\n")
+		var revoked atomic.Bool
+		release, err := w.s.Admit(Caller{User: "viewer", Password: "pw", Named: true}, func() { revoked.Store(true) }, []string{"psubscribe", "*"})
+		require.NoError(t, err)
+		file.from = acl.New(w.s.o.Table, false)
+		if rules != "" {
+			_, err = file.from.SetUser("viewer", strings.Fields(rules))
+			require.NoError(t, err)
+		}
+		c.ask("SENTINEL RELOAD", "+OK\r\n")
+		require.Equal(t, ends, revoked.Load(), rules)
+		release()
+		c.ask("CLIENT KILL TYPE pubsub", ":0\r\n")
+	}
 	require.Empty(t, w.loop.sizes())
 }

@@ -58,6 +58,7 @@ type Server struct {
 
 	mu        sync.Mutex
 	clients   map[uint64]*client
+	admitted  map[*client]struct{} // see Admit
 	lastID    uint64
 	listeners []net.Listener
 	shutdown  sync.Once
@@ -96,7 +97,7 @@ func New(o Options) (*Server, error) {
 	s := &Server{
 		o: o, log: o.Log, born: now, bornUnix: now.Round(0),
 		aclLog:  acl.NewLog(o.ACLLogMaxLen),
-		clients: make(map[uint64]*client), closed: make(chan struct{}),
+		clients: make(map[uint64]*client), admitted: make(map[*client]struct{}), closed: make(chan struct{}),
 	}
 	s.handlers, s.cmds = handlers(o.Table), knownOf(o.Table)
 	s.fastPath = s.fastPathCommands()

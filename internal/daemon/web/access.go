@@ -1,12 +1,14 @@
 package web
 
 import (
+	"context"
 	"errors"
 	"net"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"gosentinel/internal/wire/escape"
 )
@@ -51,6 +53,10 @@ func (s *Server) guard(r route) http.HandlerFunc {
 			refuse(seen, http.StatusMisdirectedRequest, "unrecognized Host header; use an IP address, localhost, the Sentinel's host name or its announce-ip")
 			return
 		}
+		if r.isLongRunning() {
+			s.serveUntilRevoked(r, seen, req)
+			return
+		}
 		if r.needs != nil {
 			if err := s.o.Access.Permit(req, r.needs...); err != nil {
 				deny(seen, err)
@@ -61,6 +67,31 @@ func (s *Server) guard(r route) http.HandlerFunc {
 	})
 }
 
+// isLongRunning reports whether the client decides how long a response lasts.
+func (r route) isLongRunning() bool {
+	return r.pattern == "/api/v1/events" || strings.HasPrefix(r.pattern, "/debug/pprof/")
+}
+
+var errRevoked = errors.New("access was revoked")
+
+// serveUntilRevoked serves a route for as long as a client of the same user would stay connected.
+//
+// Rule: O-16a.
+func (s *Server) serveUntilRevoked(r route, w *counted, req *http.Request) {
+	ctx, cancel := context.WithCancel(req.Context())
+	defer cancel()
+	release, err := s.o.Access.Admit(req, func() {
+		w.revoked.Store(true) // a canceled handler may still write, as a CPU profile does
+		cancel()
+	}, r.needs...)
+	if err != nil {
+		deny(w, err)
+		return
+	}
+	defer release()
+	r.serve(w, req.WithContext(ctx))
+}
+
 // contain turns a panic in a handler into a logged error and status 500.
 //
 // Rule: O-7a.
@@ -69,6 +100,9 @@ func (s *Server) contain(route string, handler func(w *counted, r *http.Request)
 		seen := &counted{ResponseWriter: w, code: http.StatusOK}
 		defer func() { s.o.Served(route, strconv.Itoa(seen.code)) }()
 		err := s.panics.Run(func() { handler(seen, r) })
+		if seen.revoked.Load() {
+			panic(http.ErrAbortHandler) // closes the connection
+		}
 		if err == nil {
 			return
 		}
@@ -114,6 +148,7 @@ type counted struct {
 	http.ResponseWriter
 	code    int
 	started bool
+	revoked atomic.Bool // nothing more may be written
 }
 
 // WriteHeader begins the answer.
@@ -124,6 +159,9 @@ func (c *counted) WriteHeader(code int) {
 
 // Write sends part of the response.
 func (c *counted) Write(p []byte) (int, error) {
+	if c.revoked.Load() {
+		return 0, errRevoked
+	}
 	c.started = true
 	return c.ResponseWriter.Write(p)
 }

@@ -86,6 +86,8 @@ type allowAll struct{}
 
 func (allowAll) Permit(*http.Request, ...[]string) error { return nil }
 
+func (allowAll) Admit(*http.Request, func(), ...[]string) (func(), error) { return func() {}, nil }
+
 // Rule: O-14.
 func TestStalledHandshakesDoNotStarveProbes(t *testing.T) {
 	certified := httptest.NewTLSServer(nil)

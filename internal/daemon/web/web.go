@@ -35,6 +35,9 @@ type Access interface {
 	// Permit tells whether a request may run all of these commands. The error says
 	// why not.
 	Permit(r *http.Request, commands ...[]string) error
+	// Admit is Permit for a long-running request. Until release is called, it calls revoke
+	// whenever a client that has run these commands would be closed.
+	Admit(r *http.Request, revoke func(), commands ...[]string) (release func(), err error)
 }
 
 // ErrNoAuth is the error of Access for missing or wrong credentials.

@@ -62,6 +62,10 @@ func (b *bed) Permit(_ *http.Request, commands ...[]string) error {
 	return nil
 }
 
+func (b *bed) Admit(r *http.Request, _ func(), commands ...[]string) (func(), error) {
+	return func() {}, b.Permit(r, commands...)
+}
+
 func newBed(t *testing.T, change func(o *Options)) *bed {
 	m := &conf.Master{Name: "mm", Addr: conf.Endpoint{Host: "10.0.0.1", Port: 6379}, Options: conf.DefaultOptions(2), Replicas: []conf.Endpoint{{Host: "10.0.0.2", Port: 6379}}}
 	other := *m
