@@ -58,6 +58,27 @@ func (f ConnectionFault) isErrorReply() bool {
 // monitoring began, and must not be presented as that of a reply.
 func (l *link) neverReplied() bool { return l.wellAt == 0 }
 
+// unresponsiveFor returns the time since the last reply on l, or 0 unless a connection attempt
+// has failed or a PING is overdue. It is for display and has no effect on failure detection.
+//
+// Rule: O-31a.
+func (c *Core) unresponsiveFor(l *link) time.Duration {
+	fault := l.failure.fault
+	hasFailed := fault != "" && fault != FaultLocal && !fault.isErrorReply()
+	// A new connection with TLS needs up to four round trips for its first reply.
+	allowed := time.Second + 4*l.rtt
+	if l.neverReplied() {
+		allowed = 3 * time.Second // the round-trip time is unknown
+	}
+	// An error reply leaves the PING pending, and the next PING follows a period later.
+	pendingSince := max(l.silentSince(c), l.errorReplyAt+c.params.pingPeriod)
+	isOverdue := l.waits && pendingSince < c.now.Mono-allowed
+	if !hasFailed && !isOverdue {
+		return 0
+	}
+	return max(time.Millisecond, c.now.Mono-max(cmp.Or(l.wellAt, l.lastOK), l.errorReplyAt))
+}
+
 // rejectsWrites reports whether the error is MISCONF. Unlike BUSY and NOAUTH, it does not apply to INFO.
 func (l *link) rejectsWrites() bool { return strings.HasPrefix(l.failure.text, "MISCONF") }
 

@@ -81,10 +81,12 @@ type Reachability struct {
 	NeverReplied bool `json:"never_replied,omitempty"`
 	// ConnectionError is nil while the connection works, and after a transient error.
 	ConnectionError *ConnectionError `json:"connection_error,omitempty"`
+	// UnresponsiveMS is the time since the last reply. It is 0 without evidence of a failure.
+	UnresponsiveMS int64 `json:"unresponsive_ms,omitempty"`
 }
 
 func (c *Core) reachability(i *instance) Reachability {
-	return Reachability{NeverReplied: i.link.neverReplied(), ConnectionError: c.connectionError(i)}
+	return Reachability{NeverReplied: i.link.neverReplied(), ConnectionError: c.connectionError(i), UnresponsiveMS: ms(c.unresponsiveFor(i.link))}
 }
 
 // Detail is one master with all that is known around it.
