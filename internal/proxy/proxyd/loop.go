@@ -374,6 +374,8 @@ func (l *loop) answer(ctx context.Context, s *sentinel, to asked, v resp.Value) 
 		l.polled = true
 		l.publish(ctx)
 	case v.Kind == resp.Error:
+	case s.rejectsLogin:
+		// The reply is for the user default. The connection stays unused, times out and is reopened.
 	case what == askKind:
 		s.original = !strings.Contains(v.Str, "gosentinel_version:")
 		if s.original {

@@ -89,3 +89,25 @@ func TestWaitingClientsDoNotFloodASlowSentinel(t *testing.T) {
 	}
 	require.Less(t, len(s.asked), wants/10, "only the guard's own period may add requests")
 }
+
+// A Sentinel whose default user needs no password replies to the rest of the greeting after a rejected login.
+//
+// Rule: P-10.
+func TestRejectedLoginDoesNotContinueAsDefault(t *testing.T) {
+	l := newLoop(&Settings{Master: "mm", Hold: -1, User: "proxy", Password: "pw"}, &keys{}, slog.New(slog.DiscardHandler))
+	l.engine = idleEngine(t)
+	s := &sentinel{addr: "127.0.0.1:1", seed: true, problems: problems{}}
+	l.sentinels = append(l.sentinels, s)
+	isUsedAfter := func(hello resp.Value) bool {
+		conn, _ := net.Pipe()
+		defer conn.Close()
+		l.hear(t.Context(), heard{from: s, conn: conn})
+		for _, v := range []resp.Value{hello, resp.Str("gosentinel_version:1"), resp.Str("its-id")} {
+			l.hear(t.Context(), heard{from: s, read: true, value: v})
+		}
+		defer l.hear(t.Context(), heard{from: s, over: io.EOF})
+		return s.connected()
+	}
+	require.False(t, isUsedAfter(resp.Err("WRONGPASS invalid username-password pair or user is disabled.")))
+	require.True(t, isUsedAfter(resp.Pairs(resp.Str("proto"), resp.Int(3))), "the user exists again")
+}
