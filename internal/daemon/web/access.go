@@ -59,7 +59,7 @@ func (s *Server) guard(r route) http.HandlerFunc {
 		}
 		if r.needs != nil {
 			if err := s.o.Access.Permit(req, r.needs...); err != nil {
-				deny(seen, err)
+				deny(seen, req, err)
 				return
 			}
 		}
@@ -85,7 +85,7 @@ func (s *Server) serveUntilRevoked(r route, w *counted, req *http.Request) {
 		cancel()
 	}, r.needs...)
 	if err != nil {
-		deny(w, err)
+		deny(w, req, err)
 		return
 	}
 	defer release()
@@ -114,16 +114,27 @@ func (s *Server) contain(route string, handler func(w *counted, r *http.Request)
 	}
 }
 
-// deny answers somebody who may not read a route.
+// promptHeader lets the dashboard decide when the browser prompts for a password: "never" for
+// its polls, and "again" to replace a login that lacks permissions.
+const promptHeader = "Sign-In-Prompt"
+
+// deny replies to a client that may not read a route.
 //
 // Rule: O-16.
-func deny(w http.ResponseWriter, err error) {
-	if errors.Is(err, ErrNoAuth) {
-		w.Header().Set("WWW-Authenticate", `Basic realm="sentinel", charset="UTF-8"`)
-		refuse(w, http.StatusUnauthorized, "NOAUTH Authentication required.")
+func deny(w http.ResponseWriter, r *http.Request, err error) {
+	prompt, isUnknown := r.Header.Get(promptHeader), errors.Is(err, ErrNoAuth)
+	if !isUnknown && prompt != "again" {
+		refuse(w, http.StatusForbidden, err.Error())
 		return
 	}
-	refuse(w, http.StatusForbidden, err.Error())
+	if prompt != "never" {
+		w.Header().Set("WWW-Authenticate", `Basic realm="sentinel", charset="UTF-8"`)
+	}
+	text := "NOAUTH Authentication required."
+	if _, _, hasLogin := r.BasicAuth(); hasLogin && isUnknown {
+		text = "WRONGPASS invalid username-password pair or user is disabled."
+	}
+	refuse(w, http.StatusUnauthorized, text)
 }
 
 // knownHost tells whether a request is for us. Where no password is in force a page

@@ -46,6 +46,8 @@ func (s *Server) routes() http.Handler {
 		{"/api/v1/reports", words("sentinel history"), s.reports, false},
 		{"/api/v1/reports/{id}", words("sentinel history"), s.oneReport, false},
 		{"/api/v1/events", words("psubscribe *", "sentinel masters"), s.stream.serve, false},
+		{"/api/v1/events/recent", words("psubscribe *", "sentinel masters"), s.recentEvents, false},
+		{"/api/v1/changes", words("sentinel masters"), s.changedMasters, false},
 	}
 	if s.o.Proxies != nil {
 		all = append(all, route{"/api/v1/proxies", nil, s.proxies, false})
@@ -304,7 +306,7 @@ func (s *Server) proxies(w http.ResponseWriter, r *http.Request) {
 		err = s.o.Access.Permit(r, words("sentinel proxy")...)
 	}
 	if err != nil {
-		deny(w, err)
+		deny(w, r, err)
 		return
 	}
 	answer(w, http.StatusOK, map[string]any{"proxies": s.o.Proxies()})

@@ -73,7 +73,9 @@ func (t *stream) event(e sentinel.Event) {
 		return
 	}
 	t.s.masters.changed(e.Master)
-	t.put("event", e.Master, told{e.Name, e.Payload, sentinel.Moment(time.Now().UnixMilli()), levels[e.Level], e.Master, e.Kind, e.Instance, e.RunID, e.Epoch})
+	shown := told{e.Name, e.Payload, sentinel.Moment(time.Now().UnixMilli()), levels[e.Level], e.Master, e.Kind, e.Instance, e.RunID, e.Epoch}
+	t.s.events.add(shown)
+	t.put("event", e.Master, shown)
 	t.markChanged(e.Master)
 }
 

@@ -74,6 +74,8 @@ type Server struct {
 	http     *http.Server
 	panics   *observer.Guard
 	stream   *stream
+	events   eventLog
+	changes  changeIndex
 	masters  cache
 	clusters clusters
 	program  string
@@ -86,6 +88,7 @@ type Server struct {
 func New(o Options) *Server {
 	s := &Server{o: o, panics: observer.NewGuard("an HTTP handler", o.Log), program: installedName(), begun: time.Now(), ending: make(chan struct{})}
 	s.stream = newStream(s)
+	s.events.completeSince = sentinel.Moment(s.begun.UnixMilli())
 	s.http = httpserve.New(s.routes(), o.Log)
 	return s
 }
@@ -111,6 +114,7 @@ func (s *Server) Close() { _ = s.http.Close() }
 // Gap tells stream clients that events were dropped and that they must reload.
 func (s *Server) Gap() {
 	s.masters.changed("")
+	s.events.markGap()
 	s.stream.put("gap", "", struct{}{})
 }
 
