@@ -3,7 +3,6 @@ package page
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/chromedp/chromedp"
 
@@ -134,26 +133,15 @@ func TestWarningsAboutTheSentinel(t *testing.T) {
 	b.calm()
 }
 
-// A healthy group sends no event that would make the dashboard load its masters again.
-//
 // Rule: O-53.
 func TestFailedFirstLoadIsRepeated(t *testing.T) {
 	tier.Gate(t)
 	t.Parallel()
 	fixture.Admit(t)
 	a := newAPI([]*sentinel.Detail{healthy("orders", "10.0.5.1")}, nil)
-	a.denied["/masters"] = "not yet"
+	a.denied["/changes"] = "not yet"
 	b := open(t, a, "")
 	b.says("main", "not yet")
-	// Like a Sentinel, keep the stream alive. The dashboard also loads its masters when it reconnects.
-	go func() {
-		for t.Context().Err() == nil {
-			a.mu.Lock()
-			a.send("vitals", a.vitals())
-			a.mu.Unlock()
-			time.Sleep(time.Second)
-		}
-	}()
 	a.mu.Lock()
 	clear(a.denied)
 	a.mu.Unlock()

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -18,33 +20,28 @@ type api struct {
 	masters  []*sentinel.Detail
 	clusters []sentinel.ClusterOverview
 	reports  []sentinel.Report
-	problems sentinel.Problems    // those of the Sentinel itself
-	streams  map[chan string]bool // messages for each open stream; closed to end it
-	down     bool                 // nobody is answered
-	denied   map[string]string    // errors by the end of a path: who asks is not permitted
+	problems sentinel.Problems // those of the Sentinel itself
+	events   []any             // newest first
+	sent     map[string]sentinel.Overview
+	down     bool              // nobody is answered
+	denied   map[string]string // errors by the end of a path: who asks is not permitted
 	started  time.Time
 }
 
 func newAPI(masters []*sentinel.Detail, reports []sentinel.Report) *api {
-	return &api{masters: masters, clusters: []sentinel.ClusterOverview{}, reports: reports, streams: map[chan string]bool{}, denied: map[string]string{}, started: time.Now().Add(-19 * 24 * time.Hour)}
+	return &api{masters: masters, clusters: []sentinel.ClusterOverview{}, reports: reports, events: []any{}, sent: map[string]sentinel.Overview{}, denied: map[string]string{}, started: time.Now().Add(-19 * 24 * time.Hour)}
 }
 
 func (a *api) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/", page.Handler())
 	mux.HandleFunc("GET /api/v1/sentinel", a.answer(func(*http.Request) any { return a.vitals() }))
-	mux.HandleFunc("GET /api/v1/masters", a.answer(func(*http.Request) any {
-		all := make([]sentinel.Overview, len(a.masters))
-		for i, d := range a.masters {
-			all[i] = d.Overview
-		}
-		return map[string]any{"masters": all}
-	}))
+	mux.HandleFunc("GET /api/v1/changes", a.answer(a.changes))
 	mux.HandleFunc("GET /api/v1/masters/{name}", a.answer(func(r *http.Request) any { return a.find(r.PathValue("name")) }))
 	mux.HandleFunc("GET /api/v1/masters/{name}/explain", a.answer(func(r *http.Request) any { return explanation(a.find(r.PathValue("name"))) }))
 	mux.HandleFunc("GET /api/v1/masters/{name}/views", a.answer(func(r *http.Request) any { return views(a.find(r.PathValue("name"))) }))
 	mux.HandleFunc("GET /api/v1/proxies", a.answer(func(*http.Request) any {
-		return map[string]any{"proxies": []map[string]any{{"id": "app", "name": "payments-eu-1", "listen": "127.0.0.1:6379", "state": "writes", "clients": 3}}}
+		return map[string]any{"proxies": []map[string]any{{"id": "app", "name": "payments-eu-1", "listen": "127.0.0.1:6379", "state": "rests", "clients": 3}}}
 	}))
 	mux.HandleFunc("GET /api/v1/clusters", a.answer(func(*http.Request) any { return map[string]any{"clusters": a.clusters} }))
 	mux.HandleFunc("GET /api/v1/clusters/{name}/problems", a.answer(func(*http.Request) any { return map[string]any{"problems": []any{}} }))
@@ -65,7 +62,9 @@ func (a *api) handler() http.Handler {
 		}
 		return nil
 	}))
-	mux.HandleFunc("GET /api/v1/events", a.stream)
+	mux.HandleFunc("GET /api/v1/events/recent", a.answer(func(*http.Request) any {
+		return map[string]any{"events": a.events, "complete_since": moment(a.started)}
+	}))
 	return mux
 }
 
@@ -121,75 +120,38 @@ func (a *api) vitals() map[string]any {
 		"not_ready": unready, "tilt": false, "save_error": "", "scripts_running": 0, "scripts_queued": 0, "problems": a.problems}
 }
 
-func (a *api) stream(w http.ResponseWriter, r *http.Request) {
-	a.mu.Lock()
-	if !a.admit(w, r) {
-		a.mu.Unlock()
-		return
-	}
-	mine := make(chan string, 1000)
-	a.streams[mine] = true
-	a.mu.Unlock()
-	defer func() {
-		a.mu.Lock()
-		delete(a.streams, mine)
-		a.mu.Unlock()
-	}()
-	w.Header().Set("Content-Type", "text/event-stream")
-	fmt.Fprint(w, "retry: 100\n\n")
-	_ = http.NewResponseController(w).Flush()
-	for {
-		select {
-		case text, open := <-mine:
-			if !open {
-				return
-			}
-			fmt.Fprint(w, text)
-			_ = http.NewResponseController(w).Flush()
-		case <-r.Context().Done():
-			return
+// changes sends the masters whose JSON differs from that of the previous reply, as a Sentinel does for one client.
+func (a *api) changes(r *http.Request) any {
+	isComplete, changed := r.FormValue("cursor") == "", []sentinel.Overview{}
+	for _, d := range a.masters {
+		if isComplete || !reflect.DeepEqual(a.sent[d.Name], d.Overview) {
+			changed = append(changed, d.Overview)
 		}
+		a.sent[d.Name] = d.Overview
 	}
+	return map[string]any{"masters": changed, "complete": isComplete, "cursor": "1"}
 }
 
-// send tells all streams; the lock is held.
-func (a *api) send(kind string, value any) {
-	text, err := json.Marshal(value)
-	if err != nil {
-		panic(err)
-	}
-	for s := range a.streams {
-		s <- fmt.Sprintf("event: %s\ndata: %s\n\n", kind, text)
-	}
-}
-
-// cut ends all streams; until it is called with false nobody is answered.
+// cut makes every request fail until it is called with false.
 func (a *api) cut(down bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.down = down
-	for s := range a.streams {
-		close(s)
-		delete(a.streams, s)
-	}
 }
 
-// change alters a master and tells the streams of it, after an event.
+// change alters a master, with an event.
 func (a *api) change(name, event, payload string, alter func(*sentinel.Detail)) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	d := a.find(name)
-	alter(d)
-	a.send("event", map[string]any{"name": event, "payload": payload, "at": moment(time.Now()), "level": "warning", "master": name, "kind": "master", "instance": d.Address, "epoch": d.Epoch})
-	a.send("master", d.Overview)
+	a.drift(name, func(d *sentinel.Detail) {
+		alter(d)
+		a.events = slices.Insert(a.events, 0, any(map[string]any{"id": len(a.events), "name": event, "payload": payload, "at": moment(time.Now()), "master": name}))
+	})
 }
 
-// drift alters a master without any event; vitals tell that something has changed.
+// drift alters a master without an event.
 func (a *api) drift(name string, alter func(*sentinel.Detail)) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	alter(a.find(name))
-	a.send("vitals", a.vitals())
 }
 
 // finish ends a failover: another address, and a report.
@@ -204,7 +166,6 @@ func (a *api) finish(name, to string) {
 	r := switched(name, time.Now())
 	r.From, r.To, r.Epoch = "10.0.5.11:6379", to, 42
 	a.reports = append([]sentinel.Report{r}, a.reports...)
-	a.send("report", r)
 }
 
 // views is what each Sentinel says of a master, in the form of internal/survey.

@@ -158,7 +158,7 @@ func TestCluster(t *testing.T) {
 
 // A master dies and another takes its place, while one looks.
 //
-// Rule: O-28, O-53.
+// Rule: O-53.
 func TestFailover(t *testing.T) {
 	tier.Gate(t)
 	t.Parallel()
@@ -259,7 +259,7 @@ func (b *tab) changes(a *api) {
 	b.t.Logf("a change is on the screen after %.0f ms (median), %.0f ms (worst of %d)", delays[len(delays)/2], delays[len(delays)-1], len(delays))
 }
 
-// The stream ends and nobody answers: the page says so, and comes back by itself.
+// While requests fail, the page shows the age of its data, and it recovers automatically.
 // What may not be read is named, with the permission that it needs.
 //
 // Rule: O-55.
@@ -274,7 +274,7 @@ func TestLostAndRefused(t *testing.T) {
 	b.says("#explain", "Access denied: NOPERM this user has no permissions to run the 'sentinel|explain' command")
 	b.says("#stream", "live")
 	a.cut(true)
-	b.says("#stream", "connection lost")
+	b.says("#stream", " s old")
 	b.until(`document.body.classList.contains('stale')`)
 	a.cut(false)
 	b.says("#stream", "live")

@@ -14,7 +14,7 @@ import (
 // The page of a real Sentinel, while a real master dies: whichever of the three it
 // is, it tells who took over.
 //
-// Rule: O-50, O-28.
+// Rule: O-50, O-28a.
 func TestRealSentinel(t *testing.T) { // alone: one that is stopped for long judges nothing
 	bed := fixture.Bed(t)
 	// With a lower quorum, the dashboard's Sentinel may learn of the switch before it reaches SDOWN.

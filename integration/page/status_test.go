@@ -73,9 +73,9 @@ func TestNarrowWindow(t *testing.T) {
 	b.accessible("narrow")
 	b.calm()
 
-	// The header is widest while it reports a lost stream.
+	// The header is widest while it reports old data.
 	a.cut(true)
-	b.until(`document.querySelector('#stream').textContent.length > 15`)
+	b.says("#stream", " s old")
 	b.fits(320)
 }
 

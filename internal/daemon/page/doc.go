@@ -5,7 +5,9 @@
 //
 // The page asks the API for all that it shows, and changes nothing. Its modules:
 //
-//	store.mjs     what is known: masters, events, reports, the stream that keeps it fresh
+//	store.mjs     the masters, and the polling that keeps them current
+//	session.mjs   the age of the data, and the sign-in screens
+//	feed.mjs      the latest events
 //	states.mjs    how a master does, as shape, colour and word; order and groups
 //	format.mjs    times, durations, sizes
 //	parts.mjs     small things that all others are made of

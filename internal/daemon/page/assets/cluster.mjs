@@ -11,12 +11,13 @@ const labels = { nothing: 'no impact', self: 'cluster failover', ask: 'manual fa
 
 export function Cluster({ store, name, answer: { value, error } }) {
   const c = value?.clusters.find(c => c.shards.includes(name));
-  const problems = useAnswer(c && `clusters/${encodeURIComponent(c.name)}/problems`, 2000, store.news[name]);
+  const problems = useAnswer(c && `clusters/${encodeURIComponent(c.name)}/problems`, 2000);
   const worst = store.sorted.find(m => m.cluster === c?.name && isProblem(m.is)), isUnsaved = worst?.problems?.some(p => p.code === 'not-saved');
   // A rescue needs the votes of Sentinels that can save.
   const isDoubtful = text => (text === 'up' && worst) || (text === 'rescue' && isUnsaved);
   const word = text => html`<${Chip} tone=${isDoubtful(text) ? 'warn' : tones[text] || 'bad'}>${labels[text] || text}<//>`;
   return c ? html`<${Panel} id="cluster" title=${'Redis Cluster ' + c.name} right=${html`<span class="mono">SENTINEL CLUSTER</span>`}>
+    <${Refused} error=${error} />
     <p class="note">${word(c.state)} ${c.masters_up} of ${plural(c.shards.length, 'master')} up, ${c.masters_needed} needed · ${number(c.slots_covered)} of 16,384 slots assigned · ${c.nodes_up} of ${plural(c.nodes, 'node')} up</p>
     <div class="problems">${problems.value?.problems.map(p => html`<${Problem} ...${p} />`)}</div><${Refused} error=${problems.error} />
     <nav class="shards" aria-label="Shards">${c.shards.map(s => {

@@ -1,11 +1,10 @@
 // All masters: the map with a cell for each, and the list with its filters.
 
 import { Component } from 'preact';
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { duration, number, plural, when } from './format.mjs';
-import { Glyph, Refused, html, masterLink } from './parts.mjs';
+import { Glyph, html, masterLink } from './parts.mjs';
 import { groups, isHeld, isProblem, isSilent, states } from './states.mjs';
-import { useSilence } from './store.mjs';
 
 const tallest = 152, between = 7; // px: the map, and between its groups
 
@@ -78,6 +77,9 @@ function draw(canvas, { cells, size, height }, width, selected) {
   }
 }
 
+/** Names the process that has the problem, which need not be the master. */
+const reasonOf = m => m.is === 'silent' ? m.address : m.diagnosis?.problems[0]?.cause || m.sync?.reason || m.not_ready_reason || m.why;
+
 export function Band({ store, selected, theme }) {
   const canvas = useRef(), [width, setWidth] = useState(0), [dark, setDark] = useState();
   const map = useMemo(() => width && place([...store.masters.values()], width), [store.sorted, width]);
@@ -89,7 +91,7 @@ export function Band({ store, selected, theme }) {
   const at = e => map.cells.find(({ x, y }) => e.offsetX >= x && e.offsetX < x + map.size && e.offsetY >= y && e.offsetY < y + map.size)?.m;
   const point = e => {
     const m = at(e);
-    canvas.current.title = m ? `${m.name}: ${m.why}` : '';
+    canvas.current.title = m ? `${m.name}: ${reasonOf(m)}` : '';
   };
   const open = e => {
     const m = at(e);
@@ -109,21 +111,19 @@ export const Summary = ({ masters }) => html`<ul class="sum">${['ready', ...Obje
   return (n > 0 || is === 'ready') && html`<li key=${is}><${Glyph} shape=${shape} tone=${tone} /> <b class="num">${number(n)}</b> ${many || word.toLowerCase()}</li>`;
 })}</ul>`;
 
-const Silence = ({ m }) => html`<span class="a num">${duration(useSilence(m))}</span>`;
-
 /** One master in the list. It is drawn anew only when something of it has changed. */
 class Row extends Component {
-  shouldComponentUpdate(next) { return next.m !== this.props.m || next.selected !== this.props.selected; }
+  shouldComponentUpdate(next) { return next.m !== this.props.m || next.selected !== this.props.selected || next.tabIndex !== this.props.tabIndex; }
 
-  render({ m, selected }) {
+  render({ m, selected, tabIndex }) {
     const { shape, tone, word } = states[m.is], link = masterLink(m.name), current = selected || undefined;
     // Most rows are of this kind: as few nodes as can be.
     if (m.is === 'ready') {
-      return html`<a class="row" href=${link} aria-current=${current}><i class="disc" role="img" aria-label=${word}></i><b>${m.name}</b>
+      return html`<a class="row" href=${link} aria-current=${current} tabindex=${tabIndex}><i class="disc" role="img" aria-label=${word}></i><b>${m.name}</b>
         <span class="w"><span class="num mute">${m.address}</span>${` · ${m.replicas_promotable}/${plural(m.replicas, 'replica')}${m.sync ? ' · synchronous' : ''}${m.switched_at ? ' · since ' + when(m.switched_at) : ''}`}</span></a>`;
     }
-    return html`<a class="row" href=${link} aria-current=${current}><${Glyph} shape=${shape} tone=${tone + (m.is === 'failing' ? ' pulse' : '')} /><b>${m.name}</b>${isSilent(m) && !m.never_replied && html`<${Silence} m=${m} />`}
-      <span class="w"><span class=${tone}>${word}:</span> ${selected && m.diagnosis ? m.address : m.diagnosis?.problems[0]?.cause || m.sync?.reason || m.not_ready_reason || m.why}</span></a>`;
+    return html`<a class="row" href=${link} aria-current=${current} tabindex=${tabIndex}><${Glyph} shape=${shape} tone=${tone + (m.is === 'failing' ? ' pulse' : '')} /><b>${m.name}</b>${isSilent(m) && !m.never_replied && html`<span class="a num">${duration(m.unresponsive_ms || m.last_pong_ms)}</span>`}
+      <span class="w"><span class=${tone}>${word}:</span> ${reasonOf(m)}</span></a>`;
   }
 }
 
@@ -131,16 +131,28 @@ const filters = [
   ['All', () => true], ['Problems', m => isProblem(m.is)], ['Failing over', m => m.is === 'failing'], ['Not ready', m => m.is === 'unready'], ['On hold', isHeld],
 ];
 
+/** Returns the master of exactly that name, then other matches of the name, then those of an address or a run ID. */
+function search(masters, query) {
+  const text = query.trim().toLowerCase(), words = text.split(/\s+/), ranks = [[], [], []];
+  if (!text) return masters;
+  for (const m of masters) {
+    const name = m.name.toLowerCase(), addresses = [m.address, ...m.diagnosis?.problems.flatMap(p => p.addresses || []) || []].join(' ').toLowerCase();
+    const matches = w => name.includes(w) || addresses.includes(w) || w.length >= 4 && m.run_id?.startsWith(w); // any run ID contains most short numbers
+    if (words.every(matches)) ranks[name === text ? 0 : words.every(w => name.includes(w)) ? 1 : 2].push(m);
+  }
+  return ranks.flat();
+}
+
 /** The list, troubled ones first. All rows are in the document, so that the browser's own search finds them (O-53). */
 export function List({ store, query, selected }) {
   const [filter, setFilter] = useState(0), box = useRef();
-  const words = query.toLowerCase().split(/\s+/), key = filter + query + store.loaded, [full, setFull] = useState();
-  const shown = useMemo(() => {
-    const found = store.sorted.filter(filters[filter][1]);
-    return query ? found.filter(m => words.every(w => `${m.name} ${m.address} ${m.run_id}`.toLowerCase().includes(w))) : found;
-  }, [store.sorted, filter, query]);
+  const key = [filter, query, store.asOf > 0].join(), [full, setFull] = useState();
+  const found = useMemo(() => search(store.sorted, query), [store.sorted, query]);
+  const shown = useMemo(() => found.filter(filters[filter][1]), [found, filter]);
   // What fits the screen is painted before all the rest is made.
   useEffect(() => {
+    box.current.scrollTop = 0;
+    if (query && box.current.getBoundingClientRect().top < 0) box.current.parentNode.scrollIntoView();
     const t = setTimeout(setFull, 40, key);
     return () => clearTimeout(t);
   }, [key]);
@@ -148,15 +160,19 @@ export function List({ store, query, selected }) {
     const list = box.current, row = list.querySelector('[aria-current]'), top = row && row.offsetTop - list.offsetTop;
     if (row && (top < list.scrollTop || top + row.offsetHeight > list.scrollTop + list.clientHeight)) list.scrollTop = top - list.clientHeight / 3;
   }, [selected]);
+  // A row that moves because its state has changed would lose the focus.
+  const focused = document.activeElement.closest('.row');
+  useLayoutEffect(() => { if (document.activeElement === document.body) focused?.focus({ preventScroll: true }); });
+  // The Tab key stops at one row. Otherwise it would have to pass every master.
+  const tabStop = shown.find(m => m.name === selected) || shown[0];
   return html`<div class=${'panel side' + (store.masters.size < 8 ? ' few' : '')}>
     <div class="filters" role="group" aria-label="Filter">${filters.map(([name, has], i) => {
-      const n = store.sorted.filter(has).length;
-      return (i < 4 || n > 0) && html`<button key=${name} aria-pressed=${i === filter} onClick=${() => setFilter(i)}>${name} <span class="num">${number(n)}</span></button>`;
+      const n = found.filter(has).length;
+      return (i < 4 || n > 0 || i === filter) && html`<button key=${name} aria-pressed=${i === filter} onClick=${() => setFilter(i)}>${name} <span class="num">${number(n)}</span></button>`;
     })}</div>
     <nav class="list" id="list" ref=${box} aria-label="Masters">
-      ${(full === key ? shown : shown.slice(0, 50)).map(m => html`<${Row} key=${m.name} m=${m} selected=${m.name === selected} />`)}
-      ${shown.length === 0 && html`<p class="note">${store.loaded ? 'No masters' : 'Loading…'}</p>`}
-      <${Refused} error=${store.refused.masters} />
+      ${useMemo(() => (full === key ? shown : shown.slice(0, 50)).map(m => html`<${Row} key=${m.name} m=${m} selected=${m.name === selected} tabIndex=${m === tabStop ? 0 : -1} />`), [shown, full === key, selected])}
+      ${shown.length === 0 && html`<p class="note">${!store.asOf ? 'Loading…' : store.masters.size ? 'No master matches' : 'No masters'}</p>`}
     </nav>
   </div>`;
 }

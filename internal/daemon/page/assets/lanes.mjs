@@ -28,7 +28,7 @@ function phasesOf({ cause, phases: p = {} }) {
 
 /** The lanes from top to bottom, as { who, role }. */
 function lanesOf(r, us) {
-  const lanes = [{ who: r.from, role: 'old master' }, { who: 'us', name: us, role: 'this Sentinel, ' + r.role }];
+  const lanes = [{ who: r.from, role: 'old master' }, { who: 'us', name: r.sentinel || us, role: r.role }];
   const add = (who, role) => lanes.some(l => l.who === who || l.name === who) || lanes.length > 11 || lanes.push({ who, role });
   const replicas = (r.candidates || []).map(c => c.replica), isReplica = who => replicas.includes(who) || who === r.to;
   r.votes?.forEach(v => add(v.peer, v.kind === 'original' ? 'Redis Sentinel' : 'Sentinel'));
@@ -127,7 +127,7 @@ export const outcome = r => r.result.replaceAll('_', ' ');
 export function Lanes({ report, us, title }) {
   const r = { ...report, marks: report.marks || [] }, p = r.phases || {}, proven = (p.agree_us || 0) + (p.held_us || 0) + (p.elect_us || 0) + (p.promote_us || 0);
   const times = [['writable after', p.writable_us], ['Sentinels updated after', p.announce_us && proven + p.announce_us], ['replicas reconfigured after', p.reconfigure_us && proven + p.reconfigure_us]];
-  return html`<${Panel} title=${title} kind="lanes" right=${html`<span class="chip soft">${outcome(r)}</span>${r.epoch > 0 && html`<span class="chip soft">epoch ${r.epoch}</span>`}<${Time} at=${r.began} exact />
+  return html`<${Panel} id="report" title=${title} kind="lanes" right=${html`<span class="chip soft">${outcome(r)}</span>${r.epoch > 0 && html`<span class="chip soft">epoch ${r.epoch}</span>`}<${Time} at=${r.began} exact />
       ${times.map(([text, us]) => us > 0 && html`<span>${text} <b class="num">${duration(us / 1000)}</b></span>`)}`}>
     <${Wide} label="Timeline"><${Drawing} report=${r} us=${us} /><//>
     <dl class="facts phases">${phasesOf(r).map(([name, a, b]) => html`<div><dt>${name}</dt><dd class="num">${duration(b - a)}</dd></div>`)}</dl>

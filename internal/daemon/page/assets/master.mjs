@@ -1,47 +1,49 @@
 // The detail view of one master.
 
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect } from 'preact/hooks';
 import { Cluster } from './cluster.mjs';
 import { Commands } from './command.mjs';
 import { Outage, Problems } from './diagnosis.mjs';
+import { Feed, useEvents } from './feed.mjs';
 import { bytes, date, duration, number, plural, pongAge } from './format.mjs';
-import { Lanes, nameOfMark, outcome, toneOfMark } from './lanes.mjs';
+import { Lanes, outcome } from './lanes.mjs';
 import { Chip, Glyph, Panel, Refused, Text, Time, Wide, html, masterLink } from './parts.mjs';
 import { Servers } from './servers.mjs';
 import { isHeld, isSilent, stateOf, states } from './states.mjs';
-import { ask, useAnswer, useSilence } from './store.mjs';
+import { useAnswer } from './store.mjs';
 import { Views } from './connectivity.mjs';
 
 const listed = 30; // reports
 
 const Fact = ({ name, children, more }) => html`<div><dt>${name}</dt><dd class="num">${children}${more && html` <small>${more}</small>`}</dd></div>`;
 
-const Pong = ({ m, limit }) => html`<${Fact} name="last PONG" more=${limit && `limit ${duration(+limit)}`}>${pongAge(m, useSilence(m))}<//>`;
-
 const sections = [['', 'Overview'], ['failovers', 'Failovers'], ['explain', 'Explain'], ['events', 'Events'], ['settings', 'Settings']];
 
-function Verdict({ m, detail, sentence, last, part, count, isOnly, hasSummary }) {
-  const { shape, tone, word } = states[m.is], up = m.state === 'up';
+const scrollToPart = id => document.getElementById(id)?.scrollIntoView();
+
+function Verdict({ m, asOf, detail, last, part, count, isOnly, hasSummary }) {
+  const { shape, tone, word } = states[m.is], up = m.state === 'up' && !m.unresponsive_ms;
   const switched = last?.result === 'switched' && last.to === m.address;
-  const now = detail || m, outage = now.diagnosis?.outage;
+  const now = detail || m, outage = now.diagnosis?.outage, limit = detail?.options?.['down-after-milliseconds'];
+  const sentence = m.is === 'silent' ? html`no reply since <${Time} at=${asOf - m.unresponsive_ms} /> (${duration(m.unresponsive_ms)}); no failover starts before down-after has passed` : html`<${Text} text=${m.why} />`;
   return html`<section class="panel" aria-label="Status">
     <div class="verdict"><div>
       ${!isOnly && html`<p class="crumbs"><a href="#/events">All masters</a> / ${m.name}</p>`}
       <h1>${m.name} ${up && !outage && html`<${Chip} shape="disc" tone="ok">Up<//>`} ${m.is === 'ready' ? html`<${Chip} shape="tick" tone="ok">Ready to fail over<//>` : html`<${Chip} shape=${shape} tone=${tone}>${word}<//>`} ${m.is !== 'held' && isHeld(m) && html`<${Chip} ...${states.held}>${states.held.word}<//>`} ${now.problems?.some(p => p.code === 'lost-writes') && html`<${Chip} shape="triangle" tone="bad">Writes may be lost<//>`}</h1>
-      <p class="spare ${now.spare_hosts && !now.problems ? 'ok' : 'warn'}">${now.spare_hosts ? plural(now.spare_hosts, 'more host') + ' can fail' : 'No more hosts can fail without a risk of an outage'}</p>
+      <p class="spare ${now.spare_hosts && !now.problems && up ? 'ok' : 'warn'}">${now.spare_hosts ? plural(now.spare_hosts, 'more host') + ' can fail' : 'No more hosts can fail without a risk of an outage'}</p>
       <${Outage} text=${outage} /><${Problems} m=${now} isInSummary=${hasSummary} />
-      <p class="say"><b class="mono">${m.address}</b>${!outage && html`: <${Text} text=${sentence} />`}. ${switched && html`It replaced <span class="mono">${last.from}</span> at <${Time} at=${last.ended || last.began} />${last.phases?.writable_us > 0 && html` and was writable after <b>${duration(last.phases.writable_us / 1000)}</b>`}.`}</p>
+      <p class="say"><b class="mono">${m.address}</b>${!outage && html`: ${sentence}`}. ${switched && html`It replaced <span class="mono">${last.from}</span> at <${Time} at=${last.ended || last.began} />${last.phases?.writable_us > 0 && html` and was writable after <b>${duration(last.phases.writable_us / 1000)}</b>`}.`}</p>
       </div>
       <${Commands} m=${m} />
       <dl class="facts">
         <${Fact} name="config epoch">${m.epoch}<//>
         <${Fact} name="Sentinels usable / known" more=${`${m.needed} needed, quorum ${m.quorum}`}>${m.sentinels_usable} / ${m.sentinels}<//>
         <${Fact} name="replicas promotable / known">${m.replicas_promotable} / ${m.replicas}<//>
-        <${Pong} m=${m} limit=${detail?.options?.['down-after-milliseconds']} />
-        <${Fact} name="max lag">${bytes(m.lag_bytes)}<//>
+        <${Fact} name="last PONG" more=${limit && `limit ${duration(+limit)}`}>${detail ? pongAge(detail) : '–'}<//>
+        <${Fact} name="max lag">${bytes(detail?.lag_bytes)}<//>
       </dl>
     </div>
-    <nav class="tabs" aria-label="Sections">${sections.map(([id, name]) => html`<a href=${masterLink(m.name, id)} aria-current=${(part || '') === id ? 'true' : undefined}>${name}${id === 'failovers' && count > 0 ? html` <span class="num">${count}</span>` : ''}</a>`)}</nav>
+    <nav class="tabs" aria-label="Sections">${sections.map(([id, name]) => html`<a href=${masterLink(m.name, id)} onClick=${() => scrollToPart(id)} aria-current=${(part || '') === id ? 'true' : undefined}>${name}${id === 'failovers' && count > 0 ? html` <span class="num">${count}</span>` : ''}</a>`)}</nav>
   </section>`;
 }
 
@@ -83,25 +85,6 @@ function Explain({ m, answer }) {
   <//>`;
 }
 
-const toneOf = name => /^(\+[so]down|\+tilt|-failover|-script)/.test(name) ? 'bad' : /^(-|\+(switch|promoted|failover-end|slave-reconf-done))/.test(name) ? 'ok' : 'prog';
-
-/** Live events, followed by the steps of `report`. */
-export function Feed({ store, name, report }) {
-  const events = name ? store.events.filter(e => e.master === name) : store.events;
-  const marks = (report?.marks || []).toReversed();
-  const live = store.stream === 'live';
-  return html`<${Panel} id="events" title=${name ? 'Events' : 'All events'} kind=${name ? '' : 'all'}
-      right=${html`<span class=${'live ' + (live ? 'ok' : 'warn')}><i></i>${live ? 'live' : 'interrupted'}</span>${name && html`<a href="#/events">all masters</a>`}`}>
-    <${Refused} error=${store.refused.events} />
-    <ul class="feed" tabindex="0" aria-label="Events, newest first">
-      ${events.map(e => html`<li key=${e.key} class="new"><${Time} at=${e.at} exact short /><span><b class=${toneOf(e.name)}>${e.name}</b> ${!name && e.master ? html`<a href=${masterLink(e.master)}>${e.master}</a> ` : ''}<span class="soft">${e.payload}</span></span></li>`)}
-      ${!events.length && html`<li class="sep" key="none">No events since the dashboard was opened at <${Time} at=${store.opened} short />.</li>`}
-      ${marks.length > 0 && html`<li class="sep" key="report">From the failover report of ${date(report.began)}</li>`}
-      ${marks.map((k, i) => html`<li key=${report.id + i}><${Time} at=${Date.parse(report.began) + k.at_us / 1000} exact short /><span><b class=${toneOfMark(k)}>${nameOfMark(k)}</b> <span class="soft">${k.text}</span></span></li>`)}
-    </ul>
-  <//>`;
-}
-
 const bars = { switched: ['tick', 'ok'], recovered: ['dash', 'mute'], confirmed: ['dash', 'mute'], abandoned: ['dash', 'mute'], unfinished: ['diamond', 'prog pulse'] };
 
 /** One bar per report. Only the failover leader knows the time until writable. */
@@ -109,7 +92,7 @@ function History({ reports, shown, answer }) {
   const height = ms => 4 + 46 * Math.min(1, Math.log10(Math.max(1, ms)) / 4);
   return html`<${Panel} id="failovers" title="Failover history" right="bar height: time until writable, log scale">
     <${Refused} error=${answer.error} />
-    ${reports.length === 0 && html`<p class="note">${answer.value && 'This Sentinel has recorded no failovers'}</p>`}
+    ${reports.length === 0 && html`<p class="note">${answer.value && 'No failover is recorded'}</p>`}
     <nav class="history" aria-label="Failovers">${reports.toReversed().map(r => {
       const ms = (r.phases?.writable_us || 0) / 1000, done = r.result === 'switched', [shape, tone] = bars[r.result] || ['cross', 'bad'];
       return html`<a key=${r.id} href=${'#/r/' + r.id} aria-current=${r.id === shown?.id ? 'true' : undefined} class=${ms > 1000 ? 'slow' : ''}>
@@ -122,6 +105,8 @@ function History({ reports, shown, answer }) {
 const Settings = ({ detail }) => detail?.options && html`<${Panel} id="settings" title="Settings" right="on this Sentinel">
   <dl class="options">${Object.entries(detail.options).map(([name, value]) => html`<div><dt>${name.replace('gosentinel-', '')}</dt><dd class="num">${String(value)}</dd></div>`)}</dl><//>`;
 
+const proxyStates = { writes: 'serving', rests: 'idle', 'held by hand': 'paused by HOLD', 'waits for leases': 'waiting for the Sentinels' };
+
 /** The embedded proxies of all hosts. Only this Sentinel's have a state and a count of clients. */
 function Proxies({ all }) {
   const own = useAnswer(all && 'proxies', 5000).value?.proxies;
@@ -130,33 +115,31 @@ function Proxies({ all }) {
       <tbody>${all.toSorted((a, b) => (a.address || '').localeCompare(b.address, 'en', { numeric: true })).map(p => {
         const local = !p.sentinel && own?.find(o => o.id === p.id);
         return html`<tr><th scope="row" class="mono">${p.address || local?.listen || p.id}</th>
-          <td><${Chip} tone=${p.error ? 'bad' : 'ok'}>${p.error ? 'not serving' : 'OK'}<//>${local && !p.error && ` ${local.state}, ${plural(local.clients ?? 0, 'client')}${local.sync === 'on' ? ', synchronous' : ''}`}</td>
+          <td><${Chip} tone=${p.error ? 'bad' : 'ok'}>${p.error ? 'not serving' : 'OK'}<//>${local && !p.error && ` ${proxyStates[local.state] || local.state}, ${plural(local.clients ?? 0, 'client')}${local.sync === 'on' ? ', synchronous' : ''}`}</td>
           <td data-label="Sentinel" class=${p.sentinel && 'mono'}>${p.sentinel || 'this Sentinel'}</td></tr>`;
       })}</tbody></table><//><//>`;
 }
 
-/** All of one master; `id` is the report that is asked for, else the last one is shown. */
-export function Master({ store, name, part, id }) {
-  const m = store.masters.get(name), at = 'masters/' + encodeURIComponent(name), news = store.news[name];
-  const detail = useAnswer(m && at, 2000, news), explained = useAnswer(m && at + '/explain', 2000, news);
-  const history = useAnswer(m && `reports?master=${encodeURIComponent(name)}&limit=${listed}`, 30000, news);
-  const clusters = useAnswer(m?.cluster && 'clusters', 2000, news);
-  const reports = history.value?.reports || [], [asked, setAsked] = useState();
-  useEffect(() => { if (id) ask('reports/' + encodeURIComponent(id)).then(setAsked, () => setAsked()); }, [id]);
-  const here = !!m && !!detail.value;
-  useEffect(() => { if (part && here) document.getElementById(part)?.scrollIntoView(); }, [part, name, here]);
-  if (!m) return html`<section class="panel"><p class="note">${store.loaded ? `This Sentinel does not monitor ${name}` : store.refused.masters ? '' : 'Loading…'}</p></section>`;
-  const drawn = reports.find(r => r.to || r.candidates?.length) || reports[0];
-  const shown = id ? reports.find(r => r.id === id) || (asked?.id === id ? asked : undefined) : drawn;
-  const fresh = detail.value ? { ...detail.value, is: stateOf(detail.value), heard: detail.at } : m; // from one reply, so that its parts agree
+/** All of one master. `report` is the one that the address names; without it, the last failover is shown. */
+export function Master({ store, name, part, report }) {
+  const m = store.masters.get(name), at = 'masters/' + encodeURIComponent(name), news = m && [m.is, m.address, m.epoch].join();
+  const detail = useAnswer(m && at, 1000, news), explained = useAnswer(m && at + '/explain', 2000, news);
+  const history = useAnswer(m && `reports?master=${encodeURIComponent(name)}&limit=${listed}&peers=yes`, 5000, news);
+  const clusters = useAnswer(m?.cluster && 'clusters', 2000, news), events = useEvents(name);
+  // Each first reply moves the parts below it.
+  useEffect(() => { scrollToPart(report ? 'report' : part); }, [part, report?.id, [detail, explained, history, clusters, events].filter(a => a.path).length]);
+  if (!m) return html`<section class="panel"><p class="note">${store.asOf ? `This Sentinel does not monitor ${name}` : 'Loading…'}</p></section>`;
+  const reports = history.value?.reports || [], shown = report || reports.find(r => r.to || r.candidates?.length) || reports[0];
+  // The status comes from one reply, so that its parts agree. The list's stands in for a detail that is out of date.
+  const current = detail.at > store.asOf - 3000 ? detail.value : undefined, fresh = current ? { ...current, is: stateOf(current) } : m;
   return html`
     ${m.cluster && html`<${Cluster} store=${store} name=${name} answer=${clusters} />`}
-    <${Verdict} m=${fresh} hasSummary=${!!clusters.value} detail=${detail.value} sentence=${fresh.why} last=${reports.find(r => r.result === 'switched')} part=${part} count=${reports.length} isOnly=${store.masters.size === 1} />
+    <${Verdict} m=${fresh} asOf=${current ? detail.at : store.asOf} hasSummary=${!!clusters.value} detail=${current} last=${reports.find(r => r.result === 'switched')} part=${part} count=${reports.length} isOnly=${store.masters.size === 1} />
     <${Servers} detail=${detail.value} error=${detail.error} />
-    <${Proxies} all=${detail.value?.proxies} />
-    ${shown && html`<${Lanes} report=${shown} us=${store.vitals.address} title=${id ? 'Failover' : 'Last failover'} /><${Choice} report=${shown} />`}
+    <${Proxies} all=${current?.proxies} />
+    ${shown && html`<${Lanes} report=${shown} us=${store.vitals.address} title=${report ? 'Failover' : 'Last failover'} /><${Choice} report=${shown} />`}
     <div class="two"><${Views} name=${name} us=${store.vitals.run_id} news=${news} /><${Explain} m=${fresh} answer=${explained} /></div>
-    <${Feed} store=${store} name=${name} report=${shown} />
+    <${Feed} store=${store} name=${name} report=${shown} answer=${events} />
     <${History} reports=${reports} shown=${shown} answer=${history} />
     <${Settings} detail=${detail.value} />`;
 }

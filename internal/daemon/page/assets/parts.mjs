@@ -25,7 +25,7 @@ export const Panel = ({ id, title, right, kind = '', children }) => html`
 export const Wide = ({ label, kind = '', children }) => html`<div class=${'wide ' + kind} tabindex="0" role="group" aria-label=${label}>${children}</div>`;
 
 /** Shows an API error. A NOPERM error names the missing permission (O-55). */
-export const Refused = ({ error }) => error && html`<p class="note">${error.status === 403 || error.status === 401 ? 'Access denied: ' : 'Currently unavailable: '}${error.message}</p>`;
+export const Refused = ({ error }) => error && html`<p class="note refused">${error.status === 403 || error.status === 401 ? 'Access denied: ' : 'Currently unavailable: '}${error.message}</p>`;
 
 export const masterLink = (name, part) => '#/m/' + encodeURIComponent(name) + (part ? '/' + part : '');
 

@@ -1,6 +1,6 @@
 // The table of a master's servers.
 
-import { bytes, number, plural, when } from './format.mjs';
+import { bytes, duration, number, plural, when } from './format.mjs';
 import { Chip, Panel, Refused, Wide, html } from './parts.mjs';
 import { masterOf, replicasOf, validMembers, wordOf } from './states.mjs';
 
@@ -8,6 +8,7 @@ import { masterOf, replicasOf, validMembers, wordOf } from './states.mjs';
 function faultOf(d, s, address) {
   const cause = d.diagnosis?.problems.find(p => p.code !== 'lost-writes' && p.addresses?.includes(address));
   if (s.state !== 'up') return wordOf(s);
+  if (s.unresponsive_ms) return 'no reply for ' + duration(s.unresponsive_ms);
   const texts = d.health?.problems.filter(p => p.address === address).map(p => p.text).join('; ');
   return texts || s.resources?.progress || (s.link_up === false && 'not replicating') || cause?.code;
 }
@@ -40,7 +41,7 @@ export function Servers({ detail: d, error }) {
     ['Memory', 'n', s => memoryOf(s.resources)],
     servers.some(s => s.resources?.last_backup) && ['Last backup', 'n', s => s.resources?.last_backup ? when(s.resources.last_backup * 1000) : '–'],
   ].filter(Boolean);
-  return html`<${Panel} id="servers" title="Servers" right="from their latest INFO"><${Wide} label="Table of servers"><table class="cards">
+  return html`<${Panel} id="servers" title="Servers" right="from their latest INFO"><${Refused} error=${error} /><${Wide} label="Table of servers"><table class="cards">
     <thead><tr><th>Server</th>${columns.map(([name, kind]) => html`<th class=${kind}>${name}</th>`)}</tr></thead>
     <tbody>${servers.map(s => html`<tr><th scope="row" class="mono">${addressOf(s)}</th>
       ${columns.map(([name, kind, cell]) => html`<td class=${kind} data-label=${name}>${cell(s)}</td>`)}</tr>`)}</tbody>

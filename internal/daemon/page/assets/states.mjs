@@ -8,7 +8,8 @@ export const states = {
   refusing: { shape: 'square', tone: 'bad', word: 'Cluster down' },
   stopped: { shape: 'square', tone: 'bad', word: 'No writes', many: 'accepting no writes' },
   failing: { shape: 'diamond', tone: 'prog', word: 'Failing over' },
-  suspected: { shape: 'half', tone: 'warn', word: 'Suspected', many: 'suspected (SDOWN)' },
+  suspected: { shape: 'half', tone: 'bad', word: 'Suspected', many: 'suspected (SDOWN)' },
+  silent: { shape: 'half', tone: 'bad', word: 'No reply', many: 'not replying' },
   activating: { shape: 'half', tone: 'warn', word: 'Activating', many: 'activating synchronous mode' },
   tilt: { shape: 'triangle', tone: 'warn', word: 'TILT', many: 'unknown (TILT)' },
   disk: { shape: 'triangle', tone: 'warn', word: 'Disk error', many: 'with a disk error' },
@@ -28,17 +29,20 @@ export const validMembers = sync => sync.members?.filter(m => m.state === 'valid
 
 const hasProblem = (m, code) => m.problems?.some(p => p.code === code);
 
-/** The key in states of an overview. A hold never hides that the master is down. */
+/** The key in states of an overview. All red states are tested before any amber one, so that no further fault makes a master look better. */
 export function stateOf(m) {
   if (m.state === 'failing_over') return 'failing';
   if (m.verdict === 'disputed') return 'blocked';
   if (m.state === 'down') return needsHelp.includes(m.verdict) || m.sync && validMembers(m.sync) < m.sync.quorum ? 'blocked' : 'down';
-  if (m.state !== 'up') return m.state;
-  if (m.sync && m.sync.state !== 'active') return m.sync.state;
+  if (m.sync?.state === 'blocked') return 'blocked';
+  if (m.state === 'suspected') return 'suspected';
+  if (m.unresponsive_ms) return 'silent';
   if (hasProblem(m, 'out-of-memory')) return 'full';
-  if (hasProblem(m, 'persistence') || hasProblem(m, 'disk-full')) return 'disk';
   if (hasProblem(m, 'cluster-down')) return 'refusing';
   if (m.diagnosis?.outage) return 'stopped';
+  if (m.state === 'tilt') return 'tilt';
+  if (hasProblem(m, 'persistence') || hasProblem(m, 'disk-full')) return 'disk';
+  if (m.sync?.state === 'activating') return 'activating';
   if (!m.ready && !isHeld(m)) return 'unready';
   if (m.problems) return 'degraded';
   return isHeld(m) ? 'held' : 'ready';
@@ -47,7 +51,7 @@ export function stateOf(m) {
 export const isProblem = state => state !== 'ready' && state !== 'held';
 
 /** Whether the master does not answer: then it matters for how long. */
-export const isSilent = m => m.state === 'suspected' || m.state === 'down' || m.state === 'failing_over';
+export const isSilent = m => m.unresponsive_ms > 0 || m.state === 'suspected' || m.state === 'down' || m.state === 'failing_over';
 
 /** Only a master has a quorum and ODOWN. For the others SDOWN is "down", as in the findings. */
 export const wordOf = s => s.state === 'suspected' && !s.quorum ? 'down' : s.state;

@@ -1,224 +1,140 @@
-// The dashboard's state and the stream that updates it (O-28). A change redraws at most four times a second (O-53).
+// The dashboard's data, and the polling that keeps it current (O-53, O-55).
+// The page holds no connection open, because a browser allows only six per host for all tabs together.
 
-import { useEffect, useRef, useState } from 'preact/hooks';
-import { isSilent, sortNames, stateOf, states, troubledFirst } from './states.mjs';
+import { useEffect, useState } from 'preact/hooks';
+import { sortNames, stateOf, states, troubledFirst } from './states.mjs';
 
-const keptEvents = 500;
-const drawEvery = 250;
-const deafAfter = 25000; // vitals come every 10 s
-const retry = 3000;
+const pollEvery = 1000; // ms, like all durations here
+const pollWhileDenied = 10000; // each rejected request is an entry in the ACL log
+const liveFor = 4000;
+const timeouts = { request: 5000, fullList: 30000, signIn: 300000 };
 
 export const store = {
-  masters: new Map(), // overviews by name, in the order of the names, each with its state as `is`
+  masters: new Map(), // overviews in the order of their names, each with its state as `is`
   sorted: [], // the same, troubled ones first
   vitals: {},
-  events: [], // newest first, each with a number of its own as `key`
-  stream: 'connecting', // then live, lost, refused
-  heard: 0, // when something came last
-  opened: Date.now(),
-  refused: {}, // errors by route
-  news: Object.create(null), // how often something came about a master, by name
+  asOf: 0, // when the request for the latest masters was sent; 0 before the first reply
+  errors: {}, // of the last requests for `masters` and `vitals`
   flips: [], // masters that changed their state lately: { name, at, is }
   said: '', // for screen readers
 };
 
-let redraw = () => {}, drawn = 0, timer = 0, moved = false, keys = 0;
+let redraw = () => {}, cursor = '', wake = () => {};
 
-function changed() {
-  timer ||= setTimeout(() => {
-    timer = 0;
-    drawn = performance.now();
-    if (moved) store.sorted = troubledFirst(store.masters.values());
-    moved = false;
-    redraw(drawn);
-  }, Math.max(0, drawn + drawEvery - performance.now()));
-}
-
-/** Redraws the root component after a change. */
+/** Redraws the root component after each poll. */
 export function useStore() {
-  [, redraw] = useState(0);
+  [, redraw] = useState();
   return store;
 }
 
-/** The time, anew every so many ms. */
+/** Returns the time, and redraws at an interval and when the user returns to the tab. */
 export function useNow(every) {
-  const [now, tell] = useState(Date.now());
+  const [, tick] = useState();
   useEffect(() => {
-    const t = setInterval(() => tell(Date.now()), every);
-    return () => clearInterval(t);
+    const timer = setInterval(() => tick({}), every);
+    addEventListener('visibilitychange', tick);
+    return () => {
+      clearInterval(timer);
+      removeEventListener('visibilitychange', tick);
+    };
   }, [every]);
-  return now;
+  return Date.now();
 }
 
-/** How long a master has been silent, in ms; it grows while one looks. */
-export function useSilence(m) {
-  const grows = isSilent(m), now = useNow(grows ? 500 : 60000);
-  return m.last_pong_ms + (grows ? Math.max(0, Math.floor((now - m.heard) / 100) * 100) : 0);
+/** The clock may also have been set back. */
+export const isLive = now => Math.abs(now - store.asOf) < liveFor;
+
+export const isDenied = error => error?.status === 401 || error?.status === 403;
+
+/** Queries the API. An error has the API's text and status, or no status if there was no reply. */
+async function ask(path, timeout = timeouts.request, prompt = 'never') {
+  let reply;
+  try {
+    reply = await fetch('api/v1/' + path, { cache: 'no-store', signal: AbortSignal.timeout(timeout), headers: { 'Sign-In-Prompt': prompt } });
+    if (reply.ok) return await reply.json();
+  } catch (error) {
+    throw new Error({ TimeoutError: `no reply within ${timeout / 1000} s`, SyntaxError: 'the reply is not JSON' }[error.name] || 'the connection failed');
+  }
+  const { error = `HTTP status ${reply.status}` } = await reply.json().catch(() => ({}));
+  throw Object.assign(new Error(error), { status: reply.status });
 }
 
-/** Asks the API; throws an error with the text that it gave and its status. */
-async function get(path, options) {
-  const answer = await fetch('api/v1/' + path, options);
-  if (answer.ok) return answer;
-  const { error = answer.statusText } = await answer.json().catch(() => ({}));
-  throw Object.assign(new Error(error), { status: answer.status });
-}
-
-export const ask = async path => (await get(path)).json();
-
-/** Polls `path`, and immediately when `news` changes. Returns { value, at, error }; an error keeps the last value. */
+/**
+ * Polls `path` while the tab is visible, and immediately when `news` changes. Returns { value, at, error }.
+ * The last value outlasts an outage, but not a refusal.
+ */
 export function useAnswer(path, every, news) {
-  const [got, set] = useState({}), again = useRef();
+  const [got, set] = useState({});
   useEffect(() => {
     if (!path) return;
-    let next, busy, more, ended, value;
-    const go = async () => {
-      clearTimeout(next);
-      more = busy;
-      if (busy) return;
-      busy = true;
-      try {
-        if (!value || !document.hidden) {
-          value = await ask(path);
-          if (!ended) set({ path, value, at: Date.now() });
-        }
-      } catch (error) {
-        if (!ended) set(old => ({ ...(old.path === path ? old : { path }), error }));
-      }
-      busy = false;
-      if (!ended) next = setTimeout(go, more ? 0 : every);
+    let timer, isBusy, isEnded;
+    const poll = async () => {
+      if (isBusy) return;
+      isBusy = true;
+      clearTimeout(timer);
+      const at = Date.now();
+      const update = await ask(path).then(value => () => ({ path, value, at }), error => old => ({ ...old.path === path && !(error.status < 500) && old, path, error }));
+      isBusy = false;
+      if (isEnded) return;
+      set(update);
+      timer = setTimeout(pollIfVisible, every);
     };
-    again.current = go;
-    go();
+    const pollIfVisible = () => document.hidden || poll();
+    addEventListener('visibilitychange', pollIfVisible);
+    poll();
     return () => {
-      ended = true;
-      clearTimeout(next);
+      isEnded = true;
+      clearTimeout(timer);
+      removeEventListener('visibilitychange', pollIfVisible);
     };
-  }, [path, every]);
-  useEffect(() => { if (news) again.current?.(); }, [news]);
+  }, [path, every, news]);
   return got.path === path ? got : {};
 }
 
-function put(m) {
-  const old = store.masters.get(m.name);
+function put(m, old) {
   m.is = stateOf(m);
-  m.heard = Date.now();
   store.masters.set(m.name, m);
-  moved = true;
-  if (old && old.is !== m.is) {
-    store.flips = [...store.flips.filter(f => f.at > m.heard - 5000), { name: m.name, at: m.heard, is: m.is }].slice(-20);
-    store.said = `${m.name}: ${states[m.is].word}`;
-  }
-  return old;
+  if (!old || old.is === m.is) return;
+  const at = Date.now();
+  store.flips = [...store.flips.filter(f => f.at > at - 5000), { name: m.name, at, is: m.is }].slice(-20);
+  store.said = `${m.name}: ${states[m.is].word}`;
 }
 
-function arrange() {
-  store.masters = new Map(sortNames([...store.masters.keys()]).map(name => [name, store.masters.get(name)]));
+async function loadMasters() {
+  const at = Date.now(), old = store.masters, known = old.size, after = cursor;
+  cursor = ''; // after a failure, the next request gets the time that a full list needs
+  const reply = await ask('changes?cursor=' + after, after ? timeouts.request : timeouts.fullList);
+  if (reply.complete) store.masters = new Map();
+  for (const m of reply.masters) put(m, old.get(m.name));
+  if (reply.complete || store.masters.size !== known) store.masters = new Map(sortNames([...store.masters.keys()]).map(name => [name, store.masters.get(name)]));
+  if (reply.complete || reply.masters.length) store.sorted = troubledFirst(store.masters.values());
+  cursor = reply.cursor;
+  store.asOf = at;
 }
 
-async function load() {
-  const began = Date.now();
-  const read = async (route, use) => {
-    try {
-      use(await ask(route));
-      delete store.refused[route];
-    } catch (error) {
-      if (error.status < 500 || !store.loaded) store.refused[route] = error; // else the head tells
-    }
-    changed();
-  };
-  await Promise.all([
-    read('sentinel', v => { store.vitals = v; }),
-    read('masters', v => {
-      const all = v.masters || [], there = new Set(all.map(m => m.name));
-      const newer = name => store.masters.get(name)?.streamed >= began - 500; // the API caches the list
-      for (const name of store.masters.keys()) if (!there.has(name) && !newer(name)) store.masters.delete(name);
-      for (const m of all) if (!newer(m.name)) put(m);
-      arrange();
-      store.loaded = true;
-      store.heard = Date.now();
-    }),
-  ]);
+async function loadVitals() {
+  store.vitals = await ask('sentinel');
 }
 
-const takes = {
-  master(m) {
-    m.streamed = Date.now();
-    if (!put(m)) arrange();
-    about(m.name);
-  },
-  event(e) {
-    store.events = [{ ...e, key: ++keys }, ...store.events.slice(0, keptEvents - 1)];
-    if (e.name === '-monitor') moved = store.masters.delete(e.master);
-    about(e.master);
-  },
-  report(r) { about(r.master); },
-  vitals(v) {
-    store.vitals = v;
-    // Time alone changes masters too, and TILT all of them: no event names those.
-    if (v.not_ready !== store.sorted.filter(m => !m.ready).length) load();
-  },
-  gap: load,
-};
-
-function about(name) {
-  if (name) store.news[name] = (store.news[name] || 0) + 1;
+async function load(part, loader) {
+  store.errors[part] = await loader().catch(error => error);
+  redraw({});
 }
 
-/** The texts of masters that are not ready contain durations, which no event updates. Synchronous mode and memory also change without events. */
-export async function keepFresh() {
-  const isOutdated = !store.loaded || store.sorted.some(m => !m.ready || m.sync || m.resources);
-  if (store.stream === 'live' && !document.hidden && isOutdated) await load();
-  setTimeout(keepFresh, store.masters.size > 200 ? 10000 : 2000);
+/** Makes the browser prompt for a user and a password. Polls never do, because their timeout would close the prompt. */
+export async function signIn() {
+  store.errors.signIn = await ask('masters?limit=0', timeouts.signIn, store.errors.masters?.status === 403 ? 'again' : 'yes').then(() => {}, error => error);
+  wake();
 }
 
-/** Follows the stream, or polls if access is denied. */
-export function follow() {
-  const source = new EventSource('api/v1/events');
-  let watch, known = false;
-  const heard = () => {
-    store.heard = Date.now();
-    store.stream = 'live';
-    delete store.refused.events;
-    clearTimeout(watch);
-    watch = setTimeout(restart, deafAfter);
-  };
-  const lose = () => {
-    if (store.stream === 'live') store.stream = 'lost';
-    changed();
-  };
-  const restart = () => {
-    clearTimeout(watch);
-    source.close();
-    lose();
-    setTimeout(follow, retry);
-  };
-  source.onopen = () => {
-    heard();
-    if (!known) load(); // one that comes back goes on where it was, or says that there is a gap
-    known = true;
-    changed();
-  };
-  source.onerror = async () => {
-    lose();
-    if (source.readyState !== EventSource.CLOSED) return;
-    clearTimeout(watch);
-    // It does not say why; asking once more does.
-    const end = new AbortController();
-    await get('events', { signal: end.signal }).then(() => end.abort(), error => {
-      if (error.status < 500) {
-        store.refused.events = error;
-        store.stream = 'refused';
-      }
-    });
-    await load();
-    setTimeout(follow, retry);
-  };
-  for (const [type, take] of Object.entries(takes)) {
-    source.addEventListener(type, message => {
-      heard();
-      take(JSON.parse(message.data));
-      changed();
-    });
+export async function keepPolling() {
+  addEventListener('visibilitychange', () => wake());
+  for (;;) {
+    const wasDenied = isDenied(store.errors.masters);
+    await Promise.all([load('masters', loadMasters), load('vitals', loadVitals)]);
+    const error = store.errors.masters;
+    if (!error) delete store.errors.signIn;
+    if (error?.status === 401 && !wasDenied) signIn();
+    await new Promise(resolve => setTimeout(wake = resolve, isDenied(error) ? pollWhileDenied : pollEvery));
   }
 }
