@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/internal/survey"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
 )
@@ -68,7 +69,7 @@ func TestHistory(t *testing.T) {
 	_, out, _ = f.call(t, "history", "mm", "-h", "10.0.0.11", "--since", "1ns", "--no-headers")
 	require.Empty(t, out)
 	_, out, _ = f.call(t, "history", "-h", "10.0.0.11", "-o", "json")
-	var all struct{ Reports []outage }
+	var all struct{ Reports []survey.Outage }
 	require.NoError(t, json.Unmarshal([]byte(out), &all))
 	require.Len(t, all.Reports, 2)
 	require.Equal(t, "leader", all.Reports[0].Role)
@@ -98,25 +99,6 @@ func TestCompare(t *testing.T) {
 	require.Equal(t, 2, status)
 }
 
-// Outages in which nobody stood for election are told apart by time.
-//
-// Rule: O-37.
-func TestFile(t *testing.T) {
-	var all []outage
-	at := func(master string, epoch uint64, began sentinel.Moment) {
-		all = file(all, account{Report: sentinel.Report{Master: master, Epoch: epoch, Began: began}})
-	}
-	at("a", 0, 10_000)
-	at("a", 0, 10_000+sameOutage)
-	at("a", 0, 10_001+sameOutage)
-	at("b", 0, 10_000)
-	at("a", 4, 10_000)
-	at("a", 4, 90_000)
-	require.Len(t, all, 4)
-	require.Len(t, all[0].Told, 2)
-	require.Len(t, all[3].Told, 2)
-}
-
 // Rule: O-62.
 func TestHistoryKeepsAddressesAt80Columns(t *testing.T) {
 	f := remembering(t)
@@ -129,46 +111,8 @@ func TestHistoryKeepsAddressesAt80Columns(t *testing.T) {
 // Rule: O-44.
 func TestVotesAreThoseOfTheFailoversEpoch(t *testing.T) {
 	votes := []sentinel.CountedVote{{Peer: "voter", Voice: "granted", Epoch: 4}, {Peer: "earlier", Voice: "granted", Epoch: 3}, {Peer: "rival", Voice: "denied", Epoch: 4}}
-	o := file(nil, account{Sentinel: "leader", Report: sentinel.Report{Role: "leader", Epoch: 4, Votes: votes}})[0]
+	o := survey.MergeReports([]survey.Account{{Sentinel: "leader", Report: sentinel.Report{Role: "leader", Epoch: 4, Votes: votes}}})[0]
 	for address, want := range map[string]string{"leader": "leader", "voter": "leader", "earlier": "", "rival": ""} {
-		require.Equal(t, want, o.voteOf(address), address)
-	}
-}
-
-// A Sentinel that was down during a failover reports it in the epoch that is current when it returns.
-// sentinel/testdata/sync-late-report.txt shows such reports.
-//
-// Rule: O-37.
-func TestLateReportIsNoSecondFailover(t *testing.T) {
-	switched := func(by, role string, epoch uint64, to string) account {
-		return account{Sentinel: by, Report: sentinel.Report{Master: "mm", Role: role, Result: "switched", Epoch: epoch, To: to}}
-	}
-	led, late := switched("s1", "leader", 2, "b"), switched("s3", "observer", 3, "b")
-	ofOther := late
-	ofOther.Master = "other"
-	confirmed := account{Sentinel: "s1", Report: sentinel.Report{Master: "mm", Role: "leader", Result: "confirmed", Epoch: 3}}
-	for name, tc := range map[string]struct {
-		accounts []account
-		want     []string // the epoch, result and number of reports of each entry
-	}{
-		"late":                       {[]account{late, led}, []string{"2 switched 2"}},
-		"two late":                   {[]account{switched("s4", "voter", 5, "b"), led, late}, []string{"2 switched 3"}},
-		"after a confirmation":       {[]account{late, led, confirmed}, []string{"2 switched 2", "3 confirmed 1"}},
-		"another new master":         {[]account{led, switched("s3", "observer", 3, "c")}, []string{"2 switched 1", "3 switched 1"}},
-		"another group":              {[]account{led, ofOther}, []string{"2 switched 1", "3 switched 1"}},
-		"it has a leader":            {[]account{led, late, switched("s2", "leader", 3, "b")}, []string{"2 switched 1", "3 switched 2"}},
-		"one Sentinel saw both":      {[]account{led, late, switched("s1", "observer", 3, "b")}, []string{"2 switched 1", "3 switched 2"}},
-		"away and back":              {[]account{led, switched("s1", "leader", 3, "c"), switched("s3", "observer", 4, "b")}, []string{"2 switched 1", "3 switched 1", "4 switched 1"}},
-		"the others are not queried": {[]account{late}, []string{"3 switched 1"}},
-	} {
-		var all []outage
-		for _, a := range tc.accounts {
-			all = file(all, a)
-		}
-		var got []string
-		for _, o := range mergeLateReports(all) {
-			got = append(got, fmt.Sprint(o.Epoch, " ", o.Result, " ", len(o.Told)))
-		}
-		require.Equal(t, tc.want, got, name)
+		require.Equal(t, want, voteOf(&o, address), address)
 	}
 }

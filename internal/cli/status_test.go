@@ -135,29 +135,3 @@ func TestStatusPrintsTheDiagnosis(t *testing.T) {
 	require.Contains(t, p.diagnosisNotes(p.Masters)[0], "the proxies cannot write")
 	require.Equal(t, "no writes", p.Masters[0].word())
 }
-
-// Rule: O-144.
-func TestHistoryHidesOnlyRoutineEntries(t *testing.T) {
-	down := map[string]int64{"detect_us": 1}
-	starting := sentinel.Report{Startup: true, Result: "recovered", Phases: down}
-	recovered := sentinel.Report{Result: "recovered", Phases: down}
-	for _, tc := range []struct {
-		reports   []sentinel.Report
-		isRoutine bool
-	}{
-		{[]sentinel.Report{starting, starting}, true},
-		{[]sentinel.Report{{Startup: true, Role: "leader", Result: "recovered"}, recovered}, true},
-		{[]sentinel.Report{{Result: "confirmed"}}, true},
-		{[]sentinel.Report{starting, recovered}, false},
-		{[]sentinel.Report{{Result: "confirmed", Phases: down}}, false},
-		{[]sentinel.Report{{Result: "switched"}}, false},
-		{[]sentinel.Report{{Startup: true, Result: "unfinished"}}, false},
-		{[]sentinel.Report{{Startup: true, Result: "switched", Loss: sentinel.LossBestCopy}}, false},
-	} {
-		var all []outage
-		for _, r := range tc.reports {
-			all = file(all, account{Report: r})
-		}
-		require.Equal(t, tc.isRoutine, all[0].isRoutine(), tc.reports)
-	}
-}
