@@ -36,6 +36,7 @@ func (c *Core) saySwitchHeard(m *master, to endpointText) {
 // Rule: B-731, W-27, E-56.
 func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 	invariant.That(c.byName[m.name] == m, "K-2.9", "switching %s, which is no longer monitored", m.name)
+	isMissed := by != "" && m.missedSwitch()
 	c.changeMaster(m)
 	endsMigration := m.endsMigration(addr, by == "")
 	m.left = c.seedLeftFor(m, addr)
@@ -72,6 +73,9 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 	c.reindex(m, old)
 	c.becomeMaster(m, taken, &promoted)
 	m.switched = switched{at: c.now.Mono, wall: Moment(c.now.Wall), by: by, count: m.switched.count + 1}
+	if isMissed {
+		m.switched.wall = 0
+	}
 	for _, p := range m.peers { // what they said was about the old address (S-4)
 		p.agreedAt = never
 		p.opinionDown, p.answered, p.askedAt, p.askStep = false, false, never, 0
@@ -96,6 +100,15 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 	}
 	invariant.That(m.findReplica(addr) == nil, "B-731", "%s is its own replica", m.name)
 	c.publishSwitch(m, by)
+}
+
+// missedSwitch reports whether the switch that a peer announces may have happened before this
+// process started, so that its time is unknown.
+//
+// Rule: O-37.
+func (m *master) missedSwitch() bool {
+	hasVoted := m.ballot.Epoch == m.configEpoch
+	return m.switched.count == 0 && m.copies.servedAt == 0 && !hasVoted
 }
 
 // publishSwitch shows the new master and its replicas to clients and peers.

@@ -76,13 +76,27 @@ func file(all []Outage, a Account) []Outage {
 		if o.Master != a.Master || o.Epoch != a.Epoch || a.Epoch == 0 && max(apart, -apart) > sameOutage {
 			continue
 		}
-		if a.Loss != "" || o.Loss == "" && WonElection(&a.Report) && !WonElection(&o.Report) {
+		if a.knowsMoreThan(&o.Report) {
 			o.Report = a.Report
 		}
 		o.Told = append(o.Told, a)
 		return all
 	}
 	return append(all, Outage{a.Report, []Account{a}})
+}
+
+// knowsMoreThan prefers the leader's report. Without one it prefers the earliest report of the
+// switch, because a Sentinel that was down records the time at which it returned.
+func (a *Account) knowsMoreThan(r *sentinel.Report) bool {
+	switch {
+	case a.Loss != "":
+		return true
+	case r.Loss != "", WonElection(r):
+		return false
+	case WonElection(&a.Report):
+		return true
+	}
+	return a.isSwitch() && (r.Result != "switched" || a.Began < r.Began)
 }
 
 // mergeLateReports moves the reports of Sentinels that missed a failover to its entry, and sorts the

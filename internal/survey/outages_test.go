@@ -91,3 +91,14 @@ func TestHistoryHidesOnlyRoutineEntries(t *testing.T) {
 		require.Equal(t, tc.isRoutine, all[0].IsRoutine(), tc.reports)
 	}
 }
+
+// Rule: O-37.
+func TestLateReportDoesNotDateTheFailover(t *testing.T) {
+	switched := func(role string, began sentinel.Moment) Account {
+		return Account{Report: sentinel.Report{Master: "mm", Role: role, Result: "switched", Epoch: 2, To: "b", Began: began}}
+	}
+	late, voter, leader := switched("observer", 90_000), switched("voter", 1000), switched("leader", 1200)
+	require.Equal(t, voter.Report, MergeReports([]Account{late, voter})[0].Report)
+	require.Equal(t, voter.Report, MergeReports([]Account{voter, late})[0].Report)
+	require.Equal(t, leader.Report, MergeReports([]Account{late, leader, voter})[0].Report)
+}
