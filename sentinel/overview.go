@@ -311,6 +311,25 @@ func (c *Core) peerDetail(p *peer) PeerDetail {
 	return x
 }
 
+// ReportingPeers returns the addresses, by run ID, of the peers that can be queried for the reports
+// of a master or cluster, or of any master if name is "". Redis Sentinel keeps no reports.
+//
+// Rule: O-37a.
+func (c *Core) ReportingPeers(name string) map[string]string {
+	addresses := map[string]string{}
+	for _, m := range c.masters {
+		if name != "" && m.name != name && m.familyName() != name {
+			continue
+		}
+		for _, p := range m.peers {
+			if p.link.isGosentinel && !p.sdown && addresses[p.runID] == "" {
+				addresses[p.runID] = c.replicaName(p.addr)
+			}
+		}
+	}
+	return addresses
+}
+
 // condition is how we see an instance, in one word.
 func (i *instance) condition() string {
 	switch {

@@ -95,3 +95,36 @@ func TestSplitVoteWithoutAnOutageFailsOnlyARequest(t *testing.T) {
 		require.Equal(t, want, w.c.overview(m).Failovers.Failed, kind)
 	}
 }
+
+// Rule: O-37.
+func TestMissedSwitchHasNoTime(t *testing.T) {
+	for name, tc := range map[string]struct {
+		before  func(w *wires, m *master)
+		hasTime bool
+	}{
+		"restarted":          {func(*wires, *master) {}, false},
+		"saw the old master": {func(w *wires, m *master) { m.copies.servedAt = w.now.Mono }, true},
+		"voted":              {func(_ *wires, m *master) { m.ballot.Epoch = 3 }, true},
+	} {
+		w := newWires(t, around(watched("mm", "10.0.0.1", 6379, 2), 1, 1))
+		m := w.c.byName["mm"]
+		tc.before(w, m)
+		w.do("PUBLISH", helloChannel, helloOf(0, 3, "10.0.0.2,7000", 3))
+		require.Equal(t, 7000, m.addr.Port, name)
+		require.Equal(t, tc.hasTime, w.c.overview(m).SwitchedAt != 0, name)
+
+		w.do("PUBLISH", helloChannel, helloOf(0, 4, "10.0.0.1,6379", 4))
+		require.NotZero(t, w.c.overview(m).SwitchedAt, name)
+	}
+}
+
+// Rule: O-37a.
+func TestReportingPeers(t *testing.T) {
+	w := newWires(t, around(watched("mm", "10.0.0.1", 6379, 2), 1, 3))
+	peers := w.c.byName["mm"].peers // the third runs Redis Sentinel
+	peers[0].link.isGosentinel, peers[1].link.isGosentinel, peers[1].sdown = true, true, true
+	want := map[string]string{peers[0].runID: "10.0.0.3:26379"}
+	require.Equal(t, want, w.c.ReportingPeers("mm"))
+	require.Equal(t, want, w.c.ReportingPeers(""))
+	require.Empty(t, w.c.ReportingPeers("other"))
+}

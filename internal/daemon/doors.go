@@ -112,6 +112,7 @@ func (s *startup) makeWeb(p *service, core *sentinel.Core) {
 	}, level).Handler()
 	options.Proxies = p.proxies.Status
 	options.Survey = s.viewsOf(p, looks)
+	options.Peers = &reportPeers{looks: looks, askers: peerAsker{options: survey.Options{TLS: s.tls.following()}}}
 	options.Resolve = func(ctx context.Context, host string) ([]netip.Addr, error) {
 		return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 	}

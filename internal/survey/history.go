@@ -32,3 +32,19 @@ func (a *Asker) History(ctx context.Context, address, master string, limit int) 
 	}
 	return reports, nil
 }
+
+// Report returns the report with an ID from the Sentinel that recorded it.
+//
+// Rule: O-34.
+func (a *Asker) Report(ctx context.Context, address, id string) (*sentinel.Report, error) {
+	reply, err := a.Ask(ctx, address, "SENTINEL", "HISTORY", "ID", id, "JSON")
+	if err != nil {
+		return nil, err
+	}
+	text, _ := reply.(string)
+	var report sentinel.Report
+	if err := escape.Unmarshal([]byte(text), &report); err != nil {
+		return nil, fmt.Errorf("%s: cannot decode a history report: %w", address, err)
+	}
+	return &report, nil
+}

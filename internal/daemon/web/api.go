@@ -10,13 +10,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
-	"gosentinel/internal/daemon/history"
 	"gosentinel/internal/rules/diagnosis"
 	"gosentinel/internal/sys/httpserve"
 	"gosentinel/internal/wire/escape"
-	"gosentinel/internal/wire/syntax"
 	"gosentinel/sentinel"
 )
 
@@ -263,39 +260,6 @@ func give(w http.ResponseWriter, v any, err error, found bool, missing string) {
 func (s *Server) views(w http.ResponseWriter, r *http.Request) {
 	v, err := s.o.Survey(r.Context(), s.pathName(r))
 	give(w, v, err, v != nil, noMaster)
-}
-
-func (s *Server) reports(w http.ResponseWriter, r *http.Request) {
-	q := r.URL.Query()
-	limit, bad := number(q.Get("limit"), 100)
-	if bad {
-		refuse(w, http.StatusBadRequest, badLimit)
-		return
-	}
-	var since sentinel.Moment
-	if text := q.Get("since"); text != "" {
-		if d, err := syntax.Duration(text, 0); err == nil {
-			since = sentinel.Moment(time.Now().Add(-d).UnixMilli())
-		} else if since.UnmarshalText([]byte(text)) != nil {
-			refuse(w, http.StatusBadRequest, "invalid since parameter: expected a duration such as 24h or an RFC 3339 time")
-			return
-		}
-	}
-	query := history.Query{Master: s.masterName(r.Context(), q.Get("master")), Result: q.Get("result"), Since: since, Limit: limit}
-	if query.Master != "" {
-		// The history stays available while the core is busy, but then only by a master's name.
-		_ = s.o.Core.Look(r.Context(), func(c *sentinel.Core) { query.Cluster = c.HasCluster(query.Master) })
-	}
-	found := s.o.History.List(query)
-	if found == nil {
-		found = []*sentinel.Report{}
-	}
-	answer(w, http.StatusOK, map[string]any{"reports": found})
-}
-
-func (s *Server) oneReport(w http.ResponseWriter, r *http.Request) {
-	found := s.o.History.Find(escape.Decode(r.PathValue("id")))
-	give(w, found, nil, found != nil, "failover report not found; /api/v1/reports lists the reports")
 }
 
 // proxies accepts CLIENT LIST, which shows the proxies too. A read-only user cannot have SENTINEL PROXY,

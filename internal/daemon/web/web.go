@@ -66,6 +66,8 @@ type Options struct {
 	Resolve func(ctx context.Context, host string) ([]netip.Addr, error)
 	// RequireCertificate restricts all routes but the probes to TLS clients with a verified certificate.
 	RequireCertificate bool
+	// Peers supplies the other Sentinels' reports; nil = only this Sentinel's are served.
+	Peers Peers
 }
 
 // Server answers over HTTP.
@@ -82,6 +84,8 @@ type Server struct {
 	begun    time.Time
 	ending   chan struct{} // closed by Drain
 	wasReady atomic.Bool   // a later outage or a new peer must not fail the check of the start
+
+	peerReports peerReports
 }
 
 // New makes a Server that serves nobody yet.

@@ -55,4 +55,5 @@ var changes = []Change{
 	{Edition: 9, File: "sentinel.conf", Key: "#gosentinel user-pass-file local-proxy", Follows: "user local-proxy"},
 	{Edition: 9, File: "server.conf", Key: "tls-auth-clients", OpensPort: true},
 	{Edition: 9, File: "server.conf", Key: "user app", Grant: "+cluster|slots +cluster|shards +cluster|nodes +cluster|info"},
+	{Edition: 9, File: "sentinel.conf", Key: "user peer", Grant: "+sentinel|history"},
 }
