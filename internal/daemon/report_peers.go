@@ -29,7 +29,7 @@ func (p *reportPeers) History(ctx context.Context, address, master string, limit
 	if err != nil {
 		return nil, err
 	}
-	return asker.History(ctx, address, master, limit)
+	return retryOnce(func() ([]sentinel.Report, error) { return asker.History(ctx, address, master, limit) })
 }
 
 func (p *reportPeers) Report(ctx context.Context, address, id string) (*sentinel.Report, error) {
@@ -37,7 +37,17 @@ func (p *reportPeers) Report(ctx context.Context, address, id string) (*sentinel
 	if err != nil {
 		return nil, err
 	}
-	return asker.Report(ctx, address, id)
+	return retryOnce(func() (*sentinel.Report, error) { return asker.Report(ctx, address, id) })
+}
+
+// retryOnce repeats a query that had no reply. After a peer's restart, only a query shows that the
+// idle TLS connection to it is closed.
+func retryOnce[T any](query func() (T, error)) (T, error) {
+	reply, err := query()
+	if err == nil || survey.Code(err) != "" {
+		return reply, err
+	}
+	return query()
 }
 
 func (p *reportPeers) asker(ctx context.Context) (*survey.Asker, error) {
