@@ -250,7 +250,7 @@ func (g *faultyGroup) cutMasterHost(promising string) {
 }
 
 var (
-	unitStep       = regexp.MustCompile("host ([\\d.]*\\d)[^`\n]*`sudo systemctl (start|restart|kill -s KILL) ([^`]+)`")
+	unitStep       = regexp.MustCompile("host ([\\d.]*\\d)[^`\n]*`sudo systemctl (start|restart|kill -s KILL) (?:--no-block )?([^`]+)`")
 	manualStep     = regexp.MustCompile(`Start (?:it|them) on host ([\d.]*\d)`)
 	gosentinelStep = regexp.MustCompile("`gosentinel ([^`]*)`")
 )

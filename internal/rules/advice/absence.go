@@ -52,6 +52,9 @@ func (a Absence) StartStep() string {
 		return "If Kubernetes does not restart " + them + ", run " + kubectl(a.Host, "describe", "pod")
 	case a.Contact == NoRoute:
 		return "Start host " + a.Host + ", or repair the network to it"
+	case a.Contact == Refused && a.Deployment == Init && a.Servers != nil:
+		// A server's unit starts only once the group has a master, which can need the other hosts' servers.
+		return "On host " + a.Host + ", run " + a.systemctl("start", "--no-block")
 	case a.Contact == Refused && a.Deployment == Init:
 		return "On host " + a.Host + ", run " + a.systemctl("start")
 	case a.Contact == Refused:

@@ -20,12 +20,13 @@ func TestNextStepFitsTheDeployment(t *testing.T) {
 	for want, a := range map[string]Absence{
 		"^Start them on host .*`gosentinel forget sentinel --all 10.0.0.2:26379` and `gosentinel forget replica 'my group' 10.0.0.2:6379`$": absence(Group{Name: "my group"}, Refused, "my group"),
 
-		"`gosentinel forget replica prod/cache 10.0.0.2:6379`$":                                         absence(Group{Name: "prod/cache"}, Refused, "prod/cache"),
-		"^Check that host .* restart them there":                                                        absence(Group{Name: "mm"}, Silent, "mm"),
-		"^On host 10.0.0.2, run `sudo systemctl start gosentinel@mm gosentinel-server@mm`":              absence(group, Refused, "mm"),
-		"`sudo systemctl kill -s KILL gosentinel@mm` there.*witness":                                    absence(group, Silent),
-		"^Start host 10.0.0.2, or .*`gosentinel init mm --remove 10.0.0.2` and then `gosentinel apply":  absence(group, NoRoute, "mm"),
-		"start gosentinel@shop gosentinel-server@shop.s1 gosentinel-server@shop.s2`.*gosentinel apply ": absence(cluster, Refused, "shop/s1", "shop/s2"),
+		"`gosentinel forget replica prod/cache 10.0.0.2:6379`$":                                              absence(Group{Name: "prod/cache"}, Refused, "prod/cache"),
+		"^Check that host .* restart them there":                                                             absence(Group{Name: "mm"}, Silent, "mm"),
+		"^On host 10.0.0.2, run `sudo systemctl start --no-block gosentinel@mm gosentinel-server@mm`":        absence(group, Refused, "mm"),
+		"`sudo systemctl start gosentinel@mm`":                                                               absence(group, Refused),
+		"`sudo systemctl kill -s KILL gosentinel@mm` there.*witness":                                         absence(group, Silent),
+		"^Start host 10.0.0.2, or .*`gosentinel init mm --remove 10.0.0.2` and then `gosentinel apply":       absence(group, NoRoute, "mm"),
+		"--no-block gosentinel@shop gosentinel-server@shop.s1 gosentinel-server@shop.s2`.*gosentinel apply ": absence(cluster, Refused, "shop/s1", "shop/s2"),
 	} {
 		require.Regexp(t, want, a.NextStep())
 	}
