@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -12,6 +13,7 @@ import (
 	"gosentinel/internal/base/plural"
 	"gosentinel/internal/ops/admin"
 	"gosentinel/internal/proxy/proxyd"
+	"gosentinel/internal/rules/diagnosis"
 	"gosentinel/internal/survey"
 	"gosentinel/quorum"
 )
@@ -55,7 +57,7 @@ func (s *session) addProxies(ctx context.Context, p *picture, reachable []watche
 			}
 		}
 	}
-	connected, queried, clientsErr := connectedProxies(ctx, s.Asker, reachable)
+	connected, queried, clientsErr := connectedProxies(ctx, s.Asker, reachable, p.Sentinels)
 	for _, c := range connected {
 		// A read-only user is denied SENTINEL PROXY, which can also pause writes.
 		if (!c.Embedded || !listsEmbedded) && slices.ContainsFunc(p.Masters, func(m standing) bool { return m.Name == c.Master }) {
@@ -73,17 +75,35 @@ func (s *session) addProxies(ctx context.Context, p *picture, reachable []watche
 // connectedProxy is a proxy that Sentinels have as a client.
 type connectedProxy struct{ *admin.Proxy }
 
-// connectedProxies is admin.ConnectedProxies for the Sentinels that status shows.
-func connectedProxies(ctx context.Context, asker *survey.Asker, sentinels []watcher) (connected []*connectedProxy, queried int, firstErr error) {
+// connectedProxies is admin.ConnectedProxies for the Sentinels that status shows, without the proxies that are gone.
+func connectedProxies(ctx context.Context, asker *survey.Asker, reachable, known []watcher) (connected []*connectedProxy, queried int, firstErr error) {
 	var addresses []string
-	for _, w := range sentinels {
+	for _, w := range reachable {
 		addresses = append(addresses, w.Address)
 	}
 	proxies, queried, firstErr := admin.ConnectedProxies(ctx, asker, addresses)
 	for _, proxy := range proxies {
-		connected = append(connected, &connectedProxy{proxy})
+		if !isGone(proxy, proxies, known) {
+			connected = append(connected, &connectedProxy{proxy})
+		}
 	}
 	return connected, queried, firstErr
+}
+
+// isGone reports whether a proxy has been removed or replaced. A host that loses power leaves its
+// connections on the Sentinels for minutes. Without such evidence, they may be those of a proxy that hangs.
+func isGone(proxy *admin.Proxy, all []*admin.Proxy, known []watcher) bool {
+	if len(proxy.Sentinels) > 0 {
+		return false
+	}
+	isOnItsHost := func(w watcher) bool { return diagnosis.HostOf(w.Address) == proxy.Host }
+	if proxy.Embedded && !slices.ContainsFunc(known, isOnItsHost) {
+		return true
+	}
+	return slices.ContainsFunc(all, func(other *admin.Proxy) bool {
+		return len(other.Sentinels) > 0 && other.Host == proxy.Host && other.Master == proxy.Master &&
+			maps.EqualFunc(other.Listeners, proxy.Listeners, slices.Equal)
+	})
 }
 
 func (c *connectedProxy) endpoints(queried int) (all []proxyEndpoint) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"gosentinel/internal/ops/admin"
+	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/rules/diagnosis"
 	"gosentinel/internal/survey"
 	"gosentinel/sentinel"
@@ -41,6 +42,8 @@ func (s *session) findingsOf(ctx context.Context, p *picture, one *survey.Sentin
 		case f.Code == diagnosis.ProxyError:
 			f.Address = admin.Dialable(f.Address, one.Address) // as in the table of proxies
 			f.Server = f.Address
+		default:
+			f.Text, f.Step = advice.Attribute(f.Text, one.Address), advice.Attribute(f.Step, one.Address)
 		}
 		byMaster[f.Master] = append(byMaster[f.Master], f)
 	}

@@ -121,7 +121,7 @@ func TestStatusPrintsTheDiagnosis(t *testing.T) {
 	e := &sentinel.Explanation{ConnectionErrors: []sentinel.ConnectionError{
 		{Address: "h:1", Fault: sentinel.FaultRefused, Text: "Connection refused"}, {Address: "h:2", Fault: sentinel.FaultRefused, Text: "Connection refused"},
 	}}
-	p := picture{Sentinels: []watcher{{}}, Masters: []standing{{Overview: o, witness: witness{o, e}}}, Findings: findings}
+	p := picture{Sentinels: []watcher{{}}, Masters: []standing{{Overview: o, witness: witness{overview: o, explanation: e}}}, Findings: findings}
 	p.diagnose()
 	require.Equal(t, []string{
 		"! mm: replica h:1 and Sentinel h:2 are down: Connection refused [replica-down] [peer-down]",
