@@ -109,6 +109,7 @@ func (c *Core) observeStreams(m *master) {
 		// A stopped replica did not cause another one's full syncs.
 		if !r.sdown && r.followsAddr(m.addr) {
 			r.resyncs.Observe(m.info.RunID, m.infoText, r.info.LinkUp, c.now.Mono)
+			r.resyncs.ObserveReplica(r.info.RunID)
 		}
 	}
 }
@@ -138,7 +139,7 @@ func (c *Core) replicationProblems(m *master) (problems []ServerProblem) {
 		return nil
 	}
 	for _, r := range m.replicas {
-		loop := advice.Sentences(r.resyncs.Problem(r.infoText))
+		loop := advice.Sentences(r.resyncs.Problem(r.infoText, m.infoText, ""))
 		switch {
 		case r.sdown:
 		case loop != "":
@@ -178,11 +179,8 @@ func (c *Core) findServerProblems(m *master, add addFinding) {
 		if r := m.replicaNamed(problem.Address); r != nil {
 			about = &r.instance
 			if code == findingSyncLoop {
-				cause, step = r.resyncs.Problem(r.infoText)
+				cause, step = r.resyncs.Problem(r.infoText, m.infoText, c.advised(m).HowToChange())
 			}
-		}
-		if step != "" {
-			step = advice.Sentences(step, c.advised(m).HowToChange())
 		}
 		add(code, about, "%s %s", problem.Address, cause).about(problem.Address).advise("%s", step)
 	}

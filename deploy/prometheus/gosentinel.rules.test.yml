@@ -371,7 +371,7 @@ tests:
           - exp_labels: {job: gosentinel, master_name: m, severity: warning}
             exp_annotations:
               summary: "A replica of m keeps taking full syncs"
-              description: "Raise client-output-buffer-limit for replicas, or free the disk of that replica."
+              description: "Run the command, which names the replica and any evidence of the cause. Without evidence, read the logs of both servers."
               command: gosentinel explain m
               runbook: "docs/guides/troubleshooting.md#fullsyncloop"
 

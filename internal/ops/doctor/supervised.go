@@ -26,7 +26,7 @@ const (
 // lastingChange says how a supervised group makes the change that a check asks for, or returns "".
 func lastingChange(check string) string {
 	switch check {
-	case "announced-replica", "sync-loop", "priority-zero", "writable-replica", "sentinel-acl", "unfenced", "writes-refused",
+	case "announced-replica", "priority-zero", "writable-replica", "sentinel-acl", "unfenced", "writes-refused",
 		"empty-restart", "aof-replay-acl", "memory", "server-drift", "sync-diskless-load", "sync-eviction", "sync-acl", "blocking-acl", "backlog":
 		return changeServer
 	case "quorum-setting", "disagree-settings", "open-sentinel", "sync-replicas", "sync-peers", "down-after", "full-parallel", "scripts":

@@ -34,14 +34,14 @@ func TestResyncs(t *testing.T) {
 		observe(10, 7, false)
 	}
 	problem := func(info string) string {
-		cause, step := r.Problem(info)
+		cause, step := r.Problem(info, "", "")
 		return cause + step
 	}
 	require.Empty(t, problem(""), "the syncs of other replicas, and one slow sync")
 	for syncs := range loopSyncs {
 		observe(11+syncs, 7, false)
 	}
-	require.Contains(t, problem(""), "If the master's log")
+	require.Contains(t, problem(""), "Read the logs")
 	require.Contains(t, problem("\naof_last_bgrewrite_status:err\r\n"), "cannot write its files")
 	observe(20, 8, true)
 	require.Contains(t, problem(""), "overflows")

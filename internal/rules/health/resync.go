@@ -2,13 +2,18 @@ package health
 
 import (
 	"fmt"
+	"strings"
 	"time"
+
+	"gosentinel/replication"
 )
 
 const (
 	// loopSyncs is the number of full syncs in a row that shows a loop. Two can have separate causes,
 	// such as a restart and then a failover.
 	loopSyncs = 3
+	// loopRestarts excludes the single restart that began a loop or was meant to end it.
+	loopRestarts = 2
 	// stableLink is how long a link must last to end a loop. An output buffer that filled during a full
 	// sync can still overflow shortly after it.
 	stableLink = 10 * time.Second
@@ -23,6 +28,8 @@ type Resyncs struct {
 	total, dropped int64 // the master's counters at the previous INFO
 	attempts       int
 	overflowed     bool
+	replicaRunID   string
+	restarts       int
 	unlinkedAt     time.Duration
 }
 
@@ -46,19 +53,58 @@ func (r *Resyncs) Observe(masterRunID, masterInfo string, linked bool, now time.
 	r.total, r.dropped = total, dropped
 }
 
-// Problem returns "" unless the replica keeps taking full syncs. cause completes a sentence about it.
-func (r *Resyncs) Problem(replicaInfo string) (cause, step string) {
+// ObserveReplica takes the run ID of a replica that responds.
+func (r *Resyncs) ObserveReplica(runID string) {
+	if runID == "" {
+		return
+	}
+	if r.replicaRunID != "" && runID != r.replicaRunID {
+		r.restarts++
+	}
+	r.replicaRunID = runID
+}
+
+// Problem returns "" unless the replica keeps taking full syncs. cause completes a sentence about it, and
+// lists the evidence that the two servers' INFO has. howToChange follows a step that changes a setting.
+func (r *Resyncs) Problem(replicaInfo, masterInfo, howToChange string) (cause, step string) {
 	if r.attempts < loopSyncs {
 		return "", ""
 	}
-	const limit = "client-output-buffer-limit for replicas on every server"
-	text := fmt.Sprintf("has begun at least %d full syncs without staying in sync", r.attempts)
-	switch {
-	case failedFile(replicaInfo) != "":
-		return text + ", and cannot write its files", "Check its disk space"
-	case r.overflowed:
-		return text + ", because its output buffer on the master overflows", "Raise " + limit
+	causes := []string{fmt.Sprintf("has begun at least %d full syncs without staying in sync", r.attempts)}
+	var steps []string
+	add := func(cause, step string) { causes, steps = append(causes, cause), append(steps, step) }
+
+	// This is no proof: some releases share a snapshot format, and Valkey 9.1 can send an older one.
+	if own, master := versionOf(replicaInfo), versionOf(masterInfo); !own.CanFollow(master) {
+		add(fmt.Sprintf("it runs %s, which may be unable to load a snapshot of its master's %s", own, master),
+			fmt.Sprintf("Run %s or later on the replica", master))
 	}
-	// Redis 7.0 counts no overflows, and no server reports that it could not store a snapshot that it received.
-	return text, "If the master's log mentions output buffer limits, raise " + limit + ". Otherwise check the replica's log and disk space"
+	if failedFile(replicaInfo) != "" {
+		add("it cannot write its files", "Check the replica's disk space")
+	}
+	if field(masterInfo, "rdb_last_bgsave_status") == "err" {
+		add("its master's last snapshot failed", "Read the master's log, which says whether the disk or the fork failed")
+	}
+	data, memory := number(masterInfo, "used_memory_dataset"), number(replicaInfo, "total_system_memory")
+	if memory > 0 && data > memory {
+		add(fmt.Sprintf("its host has %d MiB of memory for %d MiB of data", memory>>20, data>>20), "Add memory to the replica's host")
+	}
+	if r.restarts >= loopRestarts {
+		add(fmt.Sprintf("it has restarted %d times", r.restarts), "Check the replica's log for a crash, and its host or pod for an out-of-memory kill")
+	}
+	// The counter includes the master's other clients. Redis 7.0 lacks it.
+	if r.overflowed {
+		add("the master has had output buffer overflows", "Raise client-output-buffer-limit for replicas on every server")
+		if howToChange != "" {
+			steps = append(steps, howToChange)
+		}
+	}
+	if steps == nil {
+		return causes[0], "Read the logs of the replica and its master, which say why each sync fails"
+	}
+	return strings.Join(causes, "; "), strings.Join(steps, ". ")
+}
+
+func versionOf(info string) replication.Version {
+	return replication.VersionOf(map[string]string{"redis_version": field(info, "redis_version"), "valkey_version": field(info, "valkey_version")})
 }

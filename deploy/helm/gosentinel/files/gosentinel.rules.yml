@@ -173,7 +173,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A replica of {{ $labels.master_name }} keeps taking full syncs"
-          description: "Raise client-output-buffer-limit for replicas, or free the disk of that replica."
+          description: "Run the command, which names the replica and any evidence of the cause. Without evidence, read the logs of both servers."
           command: *explainMaster
           runbook: "docs/guides/troubleshooting.md#fullsyncloop"
       - alert: SentinelsDisagree
