@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/rules/bestcopy"
-	"gosentinel/internal/wire/syntax"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )
@@ -164,11 +164,11 @@ func (c *Core) waitText(d *decision) string {
 	case d.Action != bestcopy.Wait:
 		return ""
 	case d.AwaitsMaster:
-		command := "gosentinel failover " + syntax.ShellWord(d.m.name)
+		args := []string{"failover", d.m.name}
 		if d.NeedsForce {
-			command += " --force"
+			args = append(args, "--force")
 		}
-		return d.Reason + ". " + stepForAwaitedMaster(d) + ", or accept the loss of its newer writes with `" + command + "`"
+		return d.Reason + ". " + stepForAwaitedMaster(d) + ", or accept the loss of its newer writes with " + advice.Gosentinel(args...)
 	case d.waitsUntilDeadline() && d.m.link.failure.fault.isErrorReply():
 		return d.Reason + ", which is promoted in " + Lasting(d.Deadline-c.now.Mono) + " unless you correct the master's error (" + d.m.link.failure.text + ")"
 	case d.waitsUntilDeadline():
