@@ -1,6 +1,10 @@
 package sentinel
 
-import "time"
+import (
+	"time"
+
+	"gosentinel/internal/rules/advice"
+)
 
 // Counts are what has happened since the start, each by how it came out.
 //
@@ -33,6 +37,9 @@ type Vitals struct {
 	Simulated      int // flags of SIMULATE-FAILURE
 	Resolve        bool
 	Problems       Problems // those that belong to no master, or nil
+	// Group is that of the first master, and Announced this Sentinel's address for it, or "".
+	Group     advice.Group
+	Announced string
 	Counts
 }
 
@@ -45,6 +52,9 @@ func (c *Core) Vitals() Vitals {
 		ScriptsRunning: c.scripts.running, ScriptsQueued: len(c.scripts.queue), Simulated: int(c.simulate), Resolve: c.resolveHostnames, Counts: c.counts,
 	}
 	v.Problems = c.problems(c.processFindings())
+	if len(c.masters) > 0 {
+		v.Group, v.Announced = c.advised(c.masters[0]), c.ownName(c.masters[0])
+	}
 	v.Tilts = uint64(c.tilts)
 	if c.tilt {
 		v.TiltSince = c.now.Mono - c.tiltAt

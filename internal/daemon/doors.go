@@ -111,6 +111,7 @@ func (s *startup) makeWeb(p *service, core *sentinel.Core) {
 		Version: Version, Revision: Revision, Redis: conf.RedisVersion,
 	}, level).Handler()
 	options.Proxies = p.proxies.Status
+	options.Listener = commandListener(s.conf)
 	options.Survey = s.viewsOf(p, looks)
 	options.Peers = &reportPeers{looks: looks, askers: peerAsker{options: survey.Options{TLS: s.tls.following()}}}
 	options.Resolve = func(ctx context.Context, host string) ([]netip.Addr, error) {
@@ -153,6 +154,32 @@ func (s *startup) viewsOf(p *service, looks *lookout) func(ctx context.Context, 
 		defer stop()
 		return peers.as(login).Views(ctx, master, addresses), nil
 	}
+}
+
+// commandListener prefers the port without TLS, as --config does, and an address that other hosts can reach.
+func commandListener(cfg *conf.Config) web.Listener {
+	set := &cfg.Settings
+	l := web.Listener{Port: set.Port}
+	switch {
+	case set.Port == 0 && set.TLS.Port == 0:
+		return web.Listener{Host: set.UnixSocket}
+	case set.Port == 0:
+		l.Port, l.TLSConfig, l.AnnouncedPort = set.TLS.Port, cfg.File, cfg.State.AnnouncePort
+	case !set.TLS.Replication: // otherwise the announced port is the one with TLS
+		l.AnnouncedPort = cfg.State.AnnouncePort
+	}
+	for _, bound := range set.Bind {
+		host := strings.TrimPrefix(bound, "-")
+		ip := net.ParseIP(host)
+		if host == "*" || host == "::*" || ip.IsUnspecified() {
+			l.Host = ""
+			return l
+		}
+		if l.Host == "" || net.ParseIP(l.Host).IsLoopback() && !ip.IsLoopback() {
+			l.Host = host
+		}
+	}
+	return l
 }
 
 // ownAddress is where we can be asked from here.

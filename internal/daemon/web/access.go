@@ -9,8 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
-
-	"gosentinel/internal/wire/escape"
 )
 
 // route is a way into the state: who may go it, and what it answers.
@@ -182,7 +180,7 @@ func (c *counted) Unwrap() http.ResponseWriter { return c.ResponseWriter }
 
 // answer writes v as JSON.
 func answer(w http.ResponseWriter, code int, v any) {
-	data, err := escape.Marshal(v)
+	data, err := Marshal(v)
 	if err != nil {
 		refuse(w, http.StatusInternalServerError, "cannot encode the response: "+err.Error())
 		return

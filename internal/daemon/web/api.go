@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/rules/diagnosis"
 	"gosentinel/internal/sys/httpserve"
 	"gosentinel/internal/wire/escape"
@@ -98,6 +99,7 @@ type vitals struct {
 	ScriptsQueued  int             `json:"scripts_queued"`
 
 	Problems sentinel.Problems `json:"problems,omitempty"`
+	CLI      advice.Invocation `json:"cli"`
 }
 
 // installedName returns the executable's file name for the commands that the dashboard
@@ -120,7 +122,7 @@ func (s *Server) vitals(ctx context.Context) (vitals, error) {
 	out := vitals{
 		Address: s.o.Address, RunID: v.RunID, Version: s.o.Version, Epoch: v.Epoch, StartedAt: sentinel.Moment(s.begun.UnixMilli()), Masters: v.Masters,
 		Program: s.program, Tilt: v.Tilt, SaveError: v.SaveError, LoopAgeMS: s.o.Age().Milliseconds(), ScriptsRunning: v.ScriptsRunning, ScriptsQueued: v.ScriptsQueued,
-		Problems: v.Problems,
+		Problems: v.Problems, CLI: s.invocation(&v),
 	}
 	for i := range all {
 		if !all[i].Ready {
@@ -135,6 +137,9 @@ func (s *Server) self(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		busy(w, err)
 		return
+	}
+	if v.CLI.Prefix == "" { // a prefix selects a profile, which has its own login
+		v.CLI.Options += loginOptions(r)
 	}
 	answer(w, http.StatusOK, v)
 }

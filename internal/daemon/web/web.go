@@ -68,6 +68,8 @@ type Options struct {
 	RequireCertificate bool
 	// Peers supplies the other Sentinels' reports; nil = only this Sentinel's are served.
 	Peers Peers
+	// Listener is the address in the commands that the dashboard shows.
+	Listener Listener
 }
 
 // Server answers over HTTP.

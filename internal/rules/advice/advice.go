@@ -57,8 +57,10 @@ func Command(words ...string) string {
 	return "`" + strings.Join(quoted, " ") + "`"
 }
 
+const program = "gosentinel"
+
 // Gosentinel is a Command of this program.
-func Gosentinel(args ...string) string { return Command(append([]string{"gosentinel"}, args...)...) }
+func Gosentinel(args ...string) string { return Command(append([]string{program}, args...)...) }
 
 // SentinelUnit is the systemd unit of the Sentinel and the proxy of a group from init.
 func (g Group) SentinelUnit() string { return "gosentinel@" + g.Name }
