@@ -9,6 +9,9 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
+// remoteHost is a name for the IP address of StartChromium which Chromium does not treat as a secure origin.
+const remoteHost = "sentinel.test"
+
 // StartChromium starts a headless browser that can reach only one IP address.
 // The error is exec.ErrNotFound if Chromium is not installed.
 func StartChromium(ip string) (browser context.Context, stop func(), err error) {
@@ -18,7 +21,7 @@ func StartChromium(ip string) (browser context.Context, stop func(), err error) 
 	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.WindowSize(1200, 800), chromedp.WSURLReadTimeout(time.Minute),
 		chromedp.Flag("disable-gpu", true), chromedp.Flag("disable-software-rasterizer", true),
-		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE "+ip))
+		chromedp.Flag("host-resolver-rules", "MAP "+remoteHost+" "+ip+", MAP * ~NOTFOUND, EXCLUDE "+ip))
 	if os.Geteuid() == 0 {
 		options = append(options, chromedp.NoSandbox, chromedp.ModifyCmdFunc(keepPriority))
 	}

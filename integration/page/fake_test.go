@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gosentinel/internal/daemon/page"
+	"gosentinel/internal/daemon/web"
 	"gosentinel/sentinel"
 )
 
@@ -82,7 +83,11 @@ func (a *api) answer(reply func(*http.Request) any) http.HandlerFunc {
 			w.WriteHeader(http.StatusNotFound)
 			value = map[string]string{"error": "No such report"}
 		}
-		_ = json.NewEncoder(w).Encode(value)
+		data, err := web.Marshal(value)
+		if err != nil {
+			panic(err)
+		}
+		_, _ = w.Write(data)
 	}
 }
 

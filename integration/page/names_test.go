@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"os/exec"
+	"regexp"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -60,7 +61,7 @@ func (b *tab) commandsPass(nameArguments string) {
 	for _, command := range commands {
 		out, err := exec.Command("bash", "-c", "set -- "+command+`; shift; printf '[%s]' "$@"`).CombinedOutput()
 		require.NoError(b.t, err, "%s: %s", command, out)
-		got = append(got, string(out))
+		got = append(got, regexp.MustCompile(`\[--sentinel\]\[[^]]*\]`).ReplaceAllString(string(out), ""))
 	}
 	require.Equal(b.t, []string{"[explain]" + nameArguments}, got, "a master without replicas has no failover commands")
 }

@@ -1,5 +1,6 @@
 // A shard's Redis Cluster: its health and the impact of losing each host (CL-81).
 
+import { Text } from './command.mjs';
 import { Problem } from './diagnosis.mjs';
 import { number, plural } from './format.mjs';
 import { Chip, Glyph, Panel, Refused, Wide, html, masterLink } from './parts.mjs';
@@ -25,6 +26,6 @@ export function Cluster({ store, name, answer: { value, error } }) {
       return html`<a href=${masterLink(s)} aria-current=${s === name ? 'true' : undefined} title=${word}><${Glyph} shape=${shape} tone=${tone} /> ${s}</a>`;
     })}</nav>
     <${Wide} label="Hosts"><table class="cards"><thead><tr><th>Host</th><th colspan="2">Impact if lost</th><th class="n">Masters</th><th class="n">Sentinels</th></tr></thead>
-      <tbody>${c.hosts.map(h => html`<tr><th scope="row" class="mono">${h.host}</th><td>${word(h.if_lost)}</td><td class="why">${h.means}</td><td class="n" data-label="Masters">${h.masters}</td><td class="n" data-label="Sentinels">${h.sentinels}</td></tr>`)}</tbody></table><//>
+      <tbody>${c.hosts.map(h => html`<tr><th scope="row" class="mono">${h.host}</th><td>${word(h.if_lost)}</td><td class="why"><${Text} text=${h.means} commands=${h.commands} /></td><td class="n" data-label="Masters">${h.masters}</td><td class="n" data-label="Sentinels">${h.sentinels}</td></tr>`)}</tbody></table><//>
   <//>` : html`<${Refused} error=${error} />`;
 }

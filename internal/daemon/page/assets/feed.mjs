@@ -1,5 +1,6 @@
 // The Sentinel's latest events (O-28a).
 
+import { Text } from './command.mjs';
 import { date } from './format.mjs';
 import { nameOfMark, toneOfMark } from './lanes.mjs';
 import { Panel, Refused, Time, html, masterLink } from './parts.mjs';
@@ -21,7 +22,7 @@ export function Feed({ store, name, report, answer }) {
     <ul class="feed" tabindex="0" aria-label="Events, newest first">
       ${rows}
       ${marks.length > 0 && html`<li class="sep" key="report">From the failover report of ${date(report.began)}${report.sentinel && ', recorded by ' + report.sentinel}</li>`}
-      ${marks.map((k, i) => html`<li key=${report.id + i}><${Time} at=${Date.parse(report.began) + k.at_us / 1000} exact /><span><b class=${toneOfMark(k)}>${nameOfMark(k)}</b> <span class="soft">${k.text}</span></span></li>`)}
+      ${marks.map((k, i) => html`<li key=${report.id + i}><${Time} at=${Date.parse(report.began) + k.at_us / 1000} exact /><span><b class=${toneOfMark(k)}>${nameOfMark(k)}</b> <span class="soft"><${Text} ...${k} /></span></span></li>`)}
     </ul>
   <//>`;
 }

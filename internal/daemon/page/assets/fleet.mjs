@@ -2,6 +2,7 @@
 
 import { Component } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { plain } from './command.mjs';
 import { duration, number, plural, when } from './format.mjs';
 import { Glyph, html, masterLink } from './parts.mjs';
 import { groups, isHeld, isProblem, isSilent, states } from './states.mjs';
@@ -78,7 +79,7 @@ function draw(canvas, { cells, size, height }, width, selected) {
 }
 
 /** Names the process that has the problem, which need not be the master. */
-const reasonOf = m => m.is === 'silent' ? m.address : m.diagnosis?.problems[0]?.cause || m.sync?.reason || m.not_ready_reason || m.why;
+const reasonOf = m => m.is === 'silent' ? m.address : plain(m.diagnosis?.problems[0], 'cause') || plain(m.sync, 'reason') || plain(m, 'not_ready_reason') || plain(m, 'why');
 
 export function Band({ store, selected, theme }) {
   const canvas = useRef(), [width, setWidth] = useState(0), [dark, setDark] = useState();

@@ -1,6 +1,7 @@
 // The failover timeline: a lane per participant, bars for phases and arrows for messages.
 // The critical path is to scale; the time before and after it is compressed.
 
+import { plain } from './command.mjs';
 import { cut, duration, number } from './format.mjs';
 import { Panel, Time, Wide, html } from './parts.mjs';
 
@@ -116,18 +117,21 @@ function Drawing({ report: r, us }) {
     ${asked.map(e => html`${bar(laneOf(e.who), e.from, e.to, e.tone, .4, 5)}${arrow(e.asked, 'us', e.from, e.who, e.tone)}${arrow(e.to, e.who, e.answered, 'us', e.tone)}`)}
     ${marks.map(k => k.who !== 'us' && (k.code === 'announced' || k.code === 'reconf_sent') && arrow(proven || 0, 'us', k.at, k.who, 'ok'))}
     ${[[0, 'bad'], [proven, 'ok']].map(([t, tone]) => t != null && html`<line class=${'edge limit ' + tone} x1=${x(t)} x2=${x(t)} y1="30" y2=${end} />`)}
-    ${marks.map(k => html`<circle class=${'dot ' + toneOfMark(k)} cx=${x(k.at)} cy=${y(laneOf(k.who))} r="4.4"><title>${k.text}</title></circle>`)}
+    ${marks.map(k => html`<circle class=${'dot ' + toneOfMark(k)} cx=${x(k.at)} cy=${y(laneOf(k.who))} r="4.4"><title>${plain(k, 'text')}</title></circle>`)}
     ${label(marks, laneOf, x).map(l => html`<text class=${l.tone} x=${l.x} y=${y(l.lane) + l.dy}>${l.text}</text>`)}
   </svg>`;
 }
 
 export const outcome = r => r.result.replaceAll('_', ' ');
 
+/** Such a report is dated when its Sentinel learned of the failover, which can be much later. */
+export const isLearned = r => r.role === 'observer' && r.cause === 'learnt';
+
 /** The timeline panel. */
 export function Lanes({ report, us, title }) {
   const r = { ...report, marks: report.marks || [] }, p = r.phases || {}, proven = (p.agree_us || 0) + (p.held_us || 0) + (p.elect_us || 0) + (p.promote_us || 0);
   const times = [['writable after', p.writable_us], ['Sentinels updated after', p.announce_us && proven + p.announce_us], ['replicas reconfigured after', p.reconfigure_us && proven + p.reconfigure_us]];
-  return html`<${Panel} id="report" title=${title} kind="lanes" right=${html`<span class="chip soft">${outcome(r)}</span>${r.epoch > 0 && html`<span class="chip soft">epoch ${r.epoch}</span>`}<${Time} at=${r.began} exact />
+  return html`<${Panel} id="report" title=${title} kind="lanes" right=${html`<span class="chip soft">${outcome(r)}</span>${r.epoch > 0 && html`<span class="chip soft">epoch ${r.epoch}</span>`}<span>${isLearned(r) && 'learned at '}<${Time} at=${r.began} exact /></span>
       ${times.map(([text, us]) => us > 0 && html`<span>${text} <b class="num">${duration(us / 1000)}</b></span>`)}`}>
     <${Wide} label="Timeline"><${Drawing} report=${r} us=${us} /><//>
     <dl class="facts phases">${phasesOf(r).map(([name, a, b]) => html`<div><dt>${name}</dt><dd class="num">${duration(b - a)}</dd></div>`)}</dl>

@@ -2,12 +2,12 @@
 
 import { useEffect } from 'preact/hooks';
 import { Cluster } from './cluster.mjs';
-import { Commands } from './command.mjs';
+import { Commands, Text, plain } from './command.mjs';
 import { Outage, Problems } from './diagnosis.mjs';
 import { Feed, useEvents } from './feed.mjs';
 import { bytes, date, duration, number, plural, pongAge } from './format.mjs';
-import { Lanes, outcome } from './lanes.mjs';
-import { Chip, Glyph, Panel, Refused, Text, Time, Wide, html, masterLink } from './parts.mjs';
+import { Lanes, isLearned, outcome } from './lanes.mjs';
+import { Chip, Glyph, Panel, Refused, Time, Wide, html, masterLink } from './parts.mjs';
 import { Servers } from './servers.mjs';
 import { isHeld, isSilent, stateOf, states } from './states.mjs';
 import { useAnswer } from './store.mjs';
@@ -25,14 +25,14 @@ function Verdict({ m, asOf, detail, last, part, count, isOnly, hasSummary }) {
   const { shape, tone, word } = states[m.is], up = m.state === 'up' && !m.unresponsive_ms;
   const switched = last?.result === 'switched' && last.to === m.address;
   const now = detail || m, outage = now.diagnosis?.outage, limit = detail?.options?.['down-after-milliseconds'];
-  const sentence = m.is === 'silent' ? html`no reply since <${Time} at=${asOf - m.unresponsive_ms} /> (${duration(m.unresponsive_ms)}); no failover starts before down-after has passed` : html`<${Text} text=${m.why} />`;
+  const sentence = m.is === 'silent' ? html`no reply since <${Time} at=${asOf - m.unresponsive_ms} /> (${duration(m.unresponsive_ms)}); no failover starts before down-after has passed` : html`<${Text} text=${m.why} commands=${m.commands} />`;
   return html`<section class="panel" aria-label="Status">
     <div class="verdict"><div>
       ${!isOnly && html`<p class="crumbs"><a href="#/events">All masters</a> / ${m.name}</p>`}
       <h1>${m.name} ${up && !outage && html`<${Chip} shape="disc" tone="ok">Up<//>`} ${m.is === 'ready' ? html`<${Chip} shape="tick" tone="ok">Ready to fail over<//>` : html`<${Chip} shape=${shape} tone=${tone}>${word}<//>`} ${m.is !== 'held' && isHeld(m) && html`<${Chip} ...${states.held}>${states.held.word}<//>`} ${now.problems?.some(p => p.code === 'lost-writes') && html`<${Chip} shape="triangle" tone="bad">Writes may be lost<//>`}</h1>
       <p class="spare ${now.spare_hosts && !now.problems && up ? 'ok' : 'warn'}">${now.spare_hosts ? plural(now.spare_hosts, 'more host') + ' can fail' : 'No more hosts can fail without a risk of an outage'}</p>
-      <${Outage} text=${outage} /><${Problems} m=${now} isInSummary=${hasSummary} />
-      <p class="say"><b class="mono">${m.address}</b>${!outage && html`: ${sentence}`}. ${switched && html`It replaced <span class="mono">${last.from}</span> at <${Time} at=${last.ended || last.began} />${last.phases?.writable_us > 0 && html` and was writable after <b>${duration(last.phases.writable_us / 1000)}</b>`}.`}</p>
+      <${Outage} text=${outage} commands=${now.diagnosis?.commands} /><${Problems} m=${now} isInSummary=${hasSummary} />
+      <p class="say"><b class="mono">${m.address}</b>${!outage && html`: ${sentence}`}. ${switched && html`It replaced <span class="mono">${last.from}</span> ${isLearned(last) ? 'before' : 'at'} <${Time} at=${last.ended || last.began} />${last.phases?.writable_us > 0 && html` and was writable after <b>${duration(last.phases.writable_us / 1000)}</b>`}.`}</p>
       </div>
       <${Commands} m=${m} />
       <dl class="facts">
@@ -59,7 +59,7 @@ function Choice({ report }) {
       <thead><tr><th>Replica</th><th>Result</th><th>Reason</th><th class="n">Priority</th><th class="n">Offset</th><th class="n">Master link</th><th class="n">INFO age</th><th class="n">PING age</th><th>Data set</th></tr></thead>
       <tbody>${all.map(c => {
         const [shape, tone] = verdicts[c.verdict] || ['', 'soft'];
-        return html`<tr class=${c === chosen ? 'won' : c.verdict === 'rejected' ? 'out' : ''}><th scope="row" class="mono">${c.replica}</th><td><${Chip} shape=${shape} tone=${tone}>${c.verdict}<//></td><td class="why">${c.because}</td>
+        return html`<tr class=${c === chosen ? 'won' : c.verdict === 'rejected' ? 'out' : ''}><th scope="row" class="mono">${c.replica}</th><td><${Chip} shape=${shape} tone=${tone}>${c.verdict}<//></td><td class="why">${plain(c, 'because')}</td>
           ${cell(c, 'priority', c.priority)}${cell(c, 'offset', number(c.offset))}<td class="n" data-label="Master link">${c.link_down_ms > 0 ? 'down ' + duration(c.link_down_ms) : 'up'}</td><td class="n" data-label="INFO age">${duration(c.info_age_ms)}</td><td class="n" data-label="PING age">${duration(c.ping_age_ms)}</td>
           <td data-label="Data set">${c.foreign ? html`<mark>different</mark>` : 'same'}</td></tr>`;
       })}</tbody>
@@ -71,7 +71,7 @@ const bearings = { yes: ['tick', 'ok'], no: ['cross', 'bad'], neutral: ['dash', 
 
 const Reasons = ({ list }) => html`<ul>${list?.map(r => {
   const [shape, tone] = bearings[r.ok];
-  return html`<li><${Glyph} shape=${shape} tone=${tone} /><span><span class="vh">${r.ok}: </span><${Text} text=${r.text} /></span>${r.sub?.length > 0 && html`<${Reasons} list=${r.sub} />`}</li>`;
+  return html`<li><${Glyph} shape=${shape} tone=${tone} /><span><span class="vh">${r.ok}: </span><${Text} ...${r} /></span>${r.sub?.length > 0 && html`<${Reasons} list=${r.sub} />`}</li>`;
 })}</ul>`;
 
 /** A panel above gives the cause. */
@@ -129,12 +129,12 @@ export function Master({ store, name, part, report }) {
   // Each first reply moves the parts below it.
   useEffect(() => { scrollToPart(report ? 'report' : part); }, [part, report?.id, [detail, explained, history, clusters, events].filter(a => a.path).length]);
   if (!m) return html`<section class="panel"><p class="note">${store.asOf ? `This Sentinel does not monitor ${name}` : 'Loading…'}</p></section>`;
-  const reports = history.value?.reports || [], shown = report || reports.find(r => r.to || r.candidates?.length) || reports[0];
+  const reports = history.value?.reports.filter(r => !r.routine) || [], switches = reports.filter(r => r.result === 'switched'), shown = report || reports.find(r => r.to || r.candidates?.length) || reports[0];
   // The status comes from one reply, so that its parts agree. The list's stands in for a detail that is out of date.
   const current = detail.at > store.asOf - 3000 ? detail.value : undefined, fresh = current ? { ...current, is: stateOf(current) } : m;
   return html`
     ${m.cluster && html`<${Cluster} store=${store} name=${name} answer=${clusters} />`}
-    <${Verdict} m=${fresh} asOf=${current ? detail.at : store.asOf} hasSummary=${!!clusters.value} detail=${current} last=${reports.find(r => r.result === 'switched')} part=${part} count=${reports.length} isOnly=${store.masters.size === 1} />
+    <${Verdict} m=${fresh} asOf=${current ? detail.at : store.asOf} hasSummary=${!!clusters.value} detail=${current} last=${switches[0]} part=${part} count=${switches.length} isOnly=${store.masters.size === 1} />
     <${Servers} detail=${detail.value} error=${detail.error} />
     <${Proxies} all=${current?.proxies} />
     ${shown && html`<${Lanes} report=${shown} us=${store.vitals.address} title=${report ? 'Failover' : 'Last failover'} /><${Choice} report=${shown} />`}

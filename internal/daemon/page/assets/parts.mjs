@@ -28,6 +28,3 @@ export const Wide = ({ label, kind = '', children }) => html`<div class=${'wide 
 export const Refused = ({ error }) => error && html`<p class="note refused">${error.status === 403 || error.status === 401 ? 'Access denied: ' : 'Currently unavailable: '}${error.message}</p>`;
 
 export const masterLink = (name, part) => '#/m/' + encodeURIComponent(name) + (part ? '/' + part : '');
-
-/** Shows the parts of a text that are in backticks as code. */
-export const Text = ({ text = '' }) => text.split(/`([^`]*)`/).map((part, i) => i % 2 ? html`<code>${part}</code>` : part);

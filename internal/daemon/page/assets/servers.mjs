@@ -1,5 +1,6 @@
 // The table of a master's servers.
 
+import { plain } from './command.mjs';
 import { bytes, duration, number, plural, when } from './format.mjs';
 import { Chip, Panel, Refused, Wide, html } from './parts.mjs';
 import { masterOf, replicasOf, validMembers, wordOf } from './states.mjs';
@@ -9,7 +10,7 @@ function faultOf(d, s, address) {
   const cause = d.diagnosis?.problems.find(p => p.code !== 'lost-writes' && p.addresses?.includes(address));
   if (s.state !== 'up') return wordOf(s);
   if (s.unresponsive_ms) return 'no reply for ' + duration(s.unresponsive_ms);
-  const texts = d.health?.problems.filter(p => p.address === address).map(p => p.text).join('; ');
+  const texts = d.health?.problems.filter(p => p.address === address).map(p => plain(p, 'text')).join('; ');
   return texts || s.resources?.progress || (s.link_up === false && 'not replicating') || cause?.code;
 }
 
