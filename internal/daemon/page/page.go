@@ -70,7 +70,7 @@ func build() *site {
 				panic(err)
 			}
 			if folder == "assets" && path.Ext(e.Name()) == ".mjs" {
-				text = commentLine.ReplaceAll(text, nil)
+				text = comment.ReplaceAll(text, nil)
 			}
 			if e.Name() == documentFile {
 				s.document = text
@@ -86,9 +86,9 @@ func build() *site {
 	return s
 }
 
-// commentLine matches a line of a module that has only a comment, which browsers need not load.
+// comment matches a comment that fills or ends a line of a module. Browsers need not load it.
 // The line break stays, so that stack traces have the line numbers of the source.
-var commentLine = regexp.MustCompile(`(?m)^ *(//.*|/\*\*.*\*/)$`)
+var comment = regexp.MustCompile(`(?m)^ *(//.*|/\*\*.*\*/)$| // .*$`)
 
 func pack(text []byte) []byte {
 	var b bytes.Buffer

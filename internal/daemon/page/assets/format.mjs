@@ -35,7 +35,7 @@ export function bytes(n) {
 }
 
 /** The time of day, in the reader's zone, with milliseconds if they matter. */
-export function clock(at, exact) {
+function clock(at, exact) {
   const d = new Date(at), two = n => String(n).padStart(2, '0');
   return `${two(d.getHours())}:${two(d.getMinutes())}:${two(d.getSeconds())}${exact ? '.' + String(d.getMilliseconds()).padStart(3, '0') : ''}`;
 }

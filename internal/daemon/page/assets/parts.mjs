@@ -2,7 +2,7 @@
 
 import { h } from 'preact';
 import htm from 'htm';
-import { clock, when } from './format.mjs';
+import { when } from './format.mjs';
 
 /** Markup: text in it is always text, never markup of its own. */
 export const html = htm.bind(h);
@@ -12,7 +12,7 @@ export const Glyph = ({ shape, tone = '' }) => html`<svg class=${'g ' + tone} ar
 export const Chip = ({ shape, tone, children }) => html`<span class=${'chip ' + tone}>${shape && html`<${Glyph} shape=${shape} />`}${children}</span>`;
 
 /** A time in the reader's zone; UTC when pointed at. */
-export const Time = ({ at, exact, short }) => html`<time datetime=${at} title=${new Date(at).toISOString().replace('T', ' ').replace('Z', ' UTC')}>${(short ? clock : when)(at, exact)}</time>`;
+export const Time = ({ at, exact }) => html`<time datetime=${at} title=${new Date(at).toISOString().replace('T', ' ').replace('Z', ' UTC')}>${when(at, exact)}</time>`;
 
 /** A panel with its heading; `right` stands at the other end of that. */
 export const Panel = ({ id, title, right, kind = '', children }) => html`

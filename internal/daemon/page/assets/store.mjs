@@ -59,10 +59,8 @@ async function ask(path, timeout = timeouts.request, prompt = 'never') {
   throw Object.assign(new Error(error), { status: reply.status });
 }
 
-/**
- * Polls `path` while the tab is visible, and immediately when `news` changes. Returns { value, at, error }.
- * The last value outlasts an outage, but not a refusal.
- */
+// Polls `path` while the tab is visible, and immediately when `news` changes. Returns { value, at, error }.
+// The last value outlasts an outage, but not a refusal.
 export function useAnswer(path, every, news) {
   const [got, set] = useState({});
   useEffect(() => {
