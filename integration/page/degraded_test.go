@@ -30,7 +30,7 @@ func (b *tab) lists(selector string, texts ...string) {
 // offers waits until the commands to copy are exactly these subcommands.
 func (b *tab) offers(subcommands ...string) {
 	b.t.Helper()
-	b.until(`[...document.querySelectorAll('.cmd code')].map(e => e.textContent.split(' ').slice(1, -1).join(' ')).join() === ` + quote(strings.Join(subcommands, ",")))
+	b.until(`[...document.querySelectorAll('.cmd code')].map(e => e.textContent.split(' --sentinel')[0].split(' ').slice(1, -1).join(' ')).join() === ` + quote(strings.Join(subcommands, ",")))
 }
 
 // The Servers table shows every server.

@@ -111,9 +111,9 @@ func TestSizes(t *testing.T) {
 }
 
 // Rule: O-50.
-func TestOnlyCommentLinesAreRemoved(t *testing.T) {
-	const code = "html`\n  <//>`; // why\n/** doc */ f();\n"
-	require.Equal(t, "\n\n"+code, commentLine.ReplaceAllString("// file\n  /** doc */\n"+code, ""))
+func TestOnlyCommentsAreRemoved(t *testing.T) {
+	const code = "html`\n  <//>`; g('https://host');\n/** doc */ f();"
+	require.Equal(t, "\n\n"+code, comment.ReplaceAllString("// file\n  /** doc */\n"+code+" // why", ""))
 }
 
 // Rule: O-50: libraries are as their checksums say.

@@ -19,6 +19,9 @@ const Fact = ({ name, children, more }) => html`<div><dt>${name}</dt><dd class="
 
 const sections = [['', 'Overview'], ['failovers', 'Failovers'], ['explain', 'Explain'], ['events', 'Events'], ['settings', 'Settings']];
 
+/** A leader's report ends only when the replicas are reconfigured, which can be minutes after the switch. */
+const switchTime = r => r.phases?.writable_us ? new Date(Date.parse(r.began) + r.phases.writable_us / 1000).toISOString() : r.ended || r.began;
+
 const scrollToPart = id => document.getElementById(id)?.scrollIntoView();
 
 function Verdict({ m, asOf, detail, last, part, count, isOnly, hasSummary }) {
@@ -32,7 +35,7 @@ function Verdict({ m, asOf, detail, last, part, count, isOnly, hasSummary }) {
       <h1>${m.name} ${up && !outage && html`<${Chip} shape="disc" tone="ok">Up<//>`} ${m.is === 'ready' ? html`<${Chip} shape="tick" tone="ok">Ready to fail over<//>` : html`<${Chip} shape=${shape} tone=${tone}>${word}<//>`} ${m.is !== 'held' && isHeld(m) && html`<${Chip} ...${states.held}>${states.held.word}<//>`} ${now.problems?.some(p => p.code === 'lost-writes') && html`<${Chip} shape="triangle" tone="bad">Writes may be lost<//>`}</h1>
       <p class="spare ${now.spare_hosts && !now.problems && up ? 'ok' : 'warn'}">${now.spare_hosts ? plural(now.spare_hosts, 'more host') + ' can fail' : 'No more hosts can fail without a risk of an outage'}</p>
       <${Outage} text=${outage} commands=${now.diagnosis?.commands} /><${Problems} m=${now} isInSummary=${hasSummary} />
-      <p class="say"><b class="mono">${m.address}</b>${!outage && html`: ${sentence}`}. ${switched && html`It replaced <span class="mono">${last.from}</span> ${isLearned(last) ? 'before' : 'at'} <${Time} at=${last.ended || last.began} />${last.phases?.writable_us > 0 && html` and was writable after <b>${duration(last.phases.writable_us / 1000)}</b>`}.`}</p>
+      <p class="say"><b class="mono">${m.address}</b>${!outage && html`: ${sentence}`}. ${switched && html`It replaced <span class="mono">${last.from}</span> ${isLearned(last) ? 'before' : 'at'} <${Time} at=${switchTime(last)} />${last.phases?.writable_us > 0 && html` and was writable after <b>${duration(last.phases.writable_us / 1000)}</b>`}.`}</p>
       </div>
       <${Commands} m=${m} />
       <dl class="facts">
