@@ -366,6 +366,8 @@ func shutdownCommand(c *client, _ *command.Command, args [][]byte) {
 	default:
 		c.leaving = true
 		c.s.shutdown.Do(c.s.o.Shutdown)
+		// A client takes the end of this connection as proof that the Sentinel has stopped serving.
+		<-c.s.stopped
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"runtime"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -120,17 +119,23 @@ func TestView(t *testing.T) {
 	u.expect("$1\r\nz\r\n")
 }
 
-// Rule: K-7, SHUTDOWN closes without a reply, and is passed on once.
+// SHUTDOWN is passed on once. Its connection closes without a reply, and only when no other client is served any more.
+//
+// Rule: K-7.
 func TestShutdown(t *testing.T) {
-	var calls atomic.Int32
-	w := start(t, func(o *Options) { o.Shutdown = func() { calls.Add(1) } })
-	for _, line := range []string{"SHUTDOWN", "shutdown nosave now force"} {
-		u := w.dial()
-		u.send("PING\r\n" + line + "\r\nPING\r\n")
-		u.expect("+PONG\r\n")
-		u.closed()
+	requested := make(chan struct{})
+	w := start(t, func(o *Options) { o.Shutdown = func() { close(requested) } })
+	u, other := w.dial(), w.dial()
+	u.send("PING\r\nshutdown nosave now force\r\nPING\r\n")
+	<-requested
+	for range 100 {
+		other.ask("PING", "+PONG\r\n")
 	}
-	require.Equal(t, int32(1), calls.Load())
+	require.Equal(t, 2, w.s.connected())
+	other.send("SHUTDOWN\r\n")
+	require.NoError(t, w.s.Close(t.Context()))
+	u.expect("+PONG\r\n")
+	u.closed()
 }
 
 // PING takes no memory.

@@ -63,6 +63,7 @@ type Server struct {
 	listeners []net.Listener
 	shutdown  sync.Once
 	closing   atomic.Bool
+	stopped   chan struct{} // closed when no further request is read
 	closed    chan struct{} // closed when all connections are to go
 	wg        sync.WaitGroup
 }
@@ -97,7 +98,7 @@ func New(o Options) (*Server, error) {
 	s := &Server{
 		o: o, log: o.Log, born: now, bornUnix: now.Round(0),
 		aclLog:  acl.NewLog(o.ACLLogMaxLen),
-		clients: make(map[uint64]*client), admitted: make(map[*client]struct{}), closed: make(chan struct{}),
+		clients: make(map[uint64]*client), admitted: make(map[*client]struct{}), closed: make(chan struct{}), stopped: make(chan struct{}),
 	}
 	s.handlers, s.cmds = handlers(o.Table), knownOf(o.Table)
 	s.fastPath = s.fastPathCommands()
@@ -213,6 +214,7 @@ func (s *Server) Close(ctx context.Context) error {
 		c.stopReading()
 	}
 	s.mu.Unlock()
+	close(s.stopped)
 
 	var err error
 	for tick := time.NewTicker(closePoll); s.connected() > 0 && err == nil; {
