@@ -1,6 +1,8 @@
 package listener
 
 import (
+	"io"
+	"os"
 	"runtime"
 	"strings"
 	"sync"
@@ -128,13 +130,13 @@ func TestShutdown(t *testing.T) {
 	u, other := w.dial(), w.dial()
 	u.send("PING\r\nshutdown nosave now force\r\nPING\r\n")
 	<-requested
-	for range 100 {
-		other.ask("PING", "+PONG\r\n")
-	}
-	require.Equal(t, 2, w.s.connected())
+	other.ask("PING", "+PONG\r\n")
+	require.NoError(t, u.conn.SetReadDeadline(time.Now().Add(20*time.Millisecond)))
+	early, err := io.ReadAll(u.r)
+	require.ErrorIs(t, err, os.ErrDeadlineExceeded, "the connection was closed while another client was served")
 	other.send("SHUTDOWN\r\n")
 	require.NoError(t, w.s.Close(t.Context()))
-	u.expect("+PONG\r\n")
+	u.expect("+PONG\r\n"[len(early):])
 	u.closed()
 }
 
