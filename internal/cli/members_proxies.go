@@ -13,7 +13,6 @@ import (
 	"gosentinel/internal/base/plural"
 	"gosentinel/internal/ops/admin"
 	"gosentinel/internal/proxy/proxyd"
-	"gosentinel/internal/rules/diagnosis"
 	"gosentinel/internal/survey"
 	"gosentinel/quorum"
 )
@@ -96,8 +95,14 @@ func isGone(proxy *admin.Proxy, all []*admin.Proxy, known []watcher) bool {
 	if len(proxy.Sentinels) > 0 {
 		return false
 	}
-	isOnItsHost := func(w watcher) bool { return diagnosis.HostOf(w.Address) == proxy.Host }
-	if proxy.Embedded && !slices.ContainsFunc(known, isOnItsHost) {
+	// Each embedded proxy belongs to a Sentinel. Hosts are counted, because a Sentinel may announce another address than its proxy connects from.
+	activeHosts := map[string]bool{}
+	for _, other := range all {
+		if other.Embedded && len(other.Sentinels) > 0 {
+			activeHosts[other.Host] = true
+		}
+	}
+	if proxy.Embedded && !activeHosts[proxy.Host] && len(activeHosts) >= len(known) {
 		return true
 	}
 	return slices.ContainsFunc(all, func(other *admin.Proxy) bool {

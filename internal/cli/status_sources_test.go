@@ -19,22 +19,24 @@ func TestStatusOmitsOnlyTheProxiesThatAreGone(t *testing.T) {
 	}
 	g := newReadyGroup(t)
 	g.Reply("sentinel proxy", resp.Err("NOPERM denied"))
-	g.Reply("client list type pubsub", resp.Str(
-		client("10.0.0.99", "of-a-removed-host", true, 6401, 40)+client("10.0.0.12", "of-a-member", true, 6402, 40)+
-			client("10.5.0.1", "before-a-reboot", false, 6403, 40)+client("10.5.0.1", "after-a-reboot", false, 6403, 0)+
-			client("10.5.0.1", "on-another-port", false, 6404, 40)+client("10.5.0.2", "on-another-host", false, 6403, 40)+
-			client("10.0.0.98", "behind-nat", true, 6405, 0)))
+	// The three Sentinels announce other addresses than their proxies connect from.
+	others := client("10.9.0.1", "first", true, 6401, 0) + client("10.9.0.2", "second", true, 6401, 0) + client("10.9.0.99", "idle", true, 6401, 40) +
+		client("10.5.0.1", "before-a-reboot", false, 6403, 40) + client("10.5.0.1", "after-a-reboot", false, 6403, 0) +
+		client("10.5.0.1", "on-another-port", false, 6404, 40) + client("10.5.0.2", "on-another-host", false, 6403, 40)
 	for _, command := range []string{"status", "status m"} {
+		g.Reply("client list type pubsub", resp.Str(others))
 		out, _ := g.run(t, 0, command)
-		require.NotContains(t, out, "10.0.0.99")
 		require.NotContains(t, out, "! 10.5.0.1:6403")
-		for _, address := range []string{"10.0.0.12:6402", "10.5.0.1:6404", "10.5.0.2:6403"} {
+		for _, address := range []string{"10.9.0.99:6401", "10.5.0.1:6404", "10.5.0.2:6403"} {
 			require.Regexp(t, "! "+address+" .* unresponsive\n", out)
 		}
+
+		g.Reply("client list type pubsub", resp.Str(others+client("10.9.0.3", "third", true, 6401, 0)))
+		out, _ = g.run(t, 0, command)
+		require.NotContains(t, out, "10.9.0.99", "no Sentinel is left for the idle proxy")
 	}
 	out, _ := g.run(t, 0, "status m")
 	require.Contains(t, out, ". 10.5.0.1:6403")
-	require.Contains(t, out, ". 10.0.0.98:6405")
 }
 
 // Rule: O-142.
