@@ -51,6 +51,7 @@ type SyncStatus struct {
 	Members  []SyncMember `json:"members,omitempty"` // the master first
 
 	alternative string // of the blockage that Reason describes
+	isSettling  bool   // the master may already accept writes, although its last INFO does not show that
 }
 
 // blockage says what a group is waiting for. The zero value means that it is not waiting.
@@ -59,7 +60,12 @@ type blockage struct {
 	// alternative is the command that accepts a loss instead of waiting for a server, or "". Replies and log lines
 	// have it. Findings and explanations do not, because the diagnosis suggests it only where that is safe.
 	alternative string
+	// isFromInfo says that the only evidence is the master's last INFO.
+	isFromInfo bool
 }
+
+// syncSettleTime is how long after a new record the master's INFO may still lack its members.
+const syncSettleTime = 2 * syncRetry
 
 func (b blockage) String() string {
 	if b.alternative == "" {
@@ -69,7 +75,7 @@ func (b blockage) String() string {
 }
 
 func (s *SyncStatus) reasonWithAlternative() string {
-	return blockage{s.Reason, s.alternative}.String()
+	return blockage{cause: s.Reason, alternative: s.alternative}.String()
 }
 
 // SyncMember is a server of the synchronous group.
@@ -97,7 +103,13 @@ func (c *Core) syncStatus(m *master) SyncStatus {
 	for k, member := range record.Members {
 		status.Members = append(status.Members, SyncMember{member.Name(), member.RunID, a.Reports[k].Standing.String(), a.Reports[k].Offset})
 	}
-	if blocked := c.syncBlocked(m, servers); blocked.cause != "" {
+	blocked := c.syncBlocked(m, servers)
+	// The replicas connect to a new master within moments, but its INFO is read only once a second.
+	if blocked.isFromInfo && c.now.Mono < m.sync.recordAt+syncSettleTime {
+		status.State, status.Reason, status.isSettling = SyncActivating, "the members have just changed, and the master has not reported them online yet", true
+		return status
+	}
+	if blocked.cause != "" {
 		status.Reason, status.alternative = blocked.cause, blocked.alternative
 		return status
 	}
@@ -204,7 +216,7 @@ func (c *Core) syncBlocked(m *master, servers []syncrep.Server) blockage {
 		// A server that is being promoted may not reply, which is no reason to suggest FORCE.
 		promoting := m.failover.state == stateWaitPromotion || (c.awaitsLeader(m) && c.lockExtension(m) > 0)
 		if b := c.syncFailoverBlocked(m); b.cause != "" && !promoting {
-			return blockage{"the master is down, and the failover is blocked: " + b.cause, b.alternative}
+			return blockage{cause: "the master is down, and the failover is blocked: " + b.cause, alternative: b.alternative}
 		}
 		if why := c.heldBy(m); why != "" {
 			return blockage{cause: "the master is down, and the failover is on hold: " + why}
@@ -215,10 +227,10 @@ func (c *Core) syncBlocked(m *master, servers []syncrep.Server) blockage {
 		return blockage{cause: why}
 	}
 	if !record.Serves(servers[0].Info) {
-		return blockage{cause: "the master's role or replication ID has changed, and its replicas have not followed yet"}
+		return blockage{cause: "the master's role or replication ID has changed, and its replicas have not followed yet", isFromInfo: true}
 	}
 	if n := record.Online(servers[0].Info); n < record.Replicas {
-		return blockage{cause: fmt.Sprintf("the master has %s online, and a write needs %d", plural.Count(n, "member replica"), record.Replicas)}
+		return blockage{cause: fmt.Sprintf("the master has %s online, and a write needs %d", plural.Count(n, "member replica"), record.Replicas), isFromInfo: true}
 	}
 	return blockage{}
 }
@@ -238,7 +250,7 @@ func (c *Core) syncFailoverBlocked(m *master) blockage {
 	case membership.Preparing(&awaited.info), awaited.info.RewritingAOF:
 		return blockage{cause: c.replicaName(awaited.addr) + " has the best copy, and is promoted once it has written its append-only file"}
 	case awaited.replica != nil:
-		return blockage{awaited.name + " has the most recent data after the restart, but cannot be promoted: " + d.of(awaited.replica).Rejection + ". Correct that", force}
+		return blockage{cause: awaited.name + " has the most recent data after the restart, but cannot be promoted: " + d.of(awaited.replica).Rejection + ". Correct that", alternative: force}
 	}
 	loading := c.loadingMembers(m, &a)
 	if len(loading) > 0 {
@@ -253,11 +265,11 @@ func (c *Core) syncFailoverBlocked(m *master) blockage {
 			Lasting(m.failoverTimeout) + "). Wait for that, or bring a missing member back"}
 	}
 	if d.sync.AwaitsFormerMember {
-		return blockage{"all members have restarted without data, and a former member that is down or loading may still have it. Bring that server back", force}
+		return blockage{cause: "all members have restarted without data, and a former member that is down or loading may still have it. Bring that server back", alternative: force}
 	}
 	mayReturn := func(r syncrep.Report) bool { return r.Standing == syncrep.Unreachable || r.Standing == syncrep.Loading }
 	if slices.ContainsFunc(a.Reports, mayReturn) {
-		return blockage{c.syncShortfall(m, &a) + ". Bring a missing member back", force}
+		return blockage{cause: c.syncShortfall(m, &a) + ". Bring a missing member back", alternative: force}
 	}
 	if c.isImporting(m) {
 		return blockage{cause: "an import or a restore is replacing the data. Let it finish, or repeat its command"}
@@ -323,7 +335,7 @@ func missingMembers(record *syncrep.Record, a *syncrep.Assessment, from int) (mi
 // new master's replicas are on their way.
 func (c *Core) logSyncStatus(m *master) {
 	s := &m.sync
-	settling := c.now.Mono < s.recordAt+2*syncRetry || m.ballot.Unfinished(m.configEpoch) && c.now.Mono < m.ballot.CastAt()+syncRetry ||
+	settling := c.now.Mono < s.recordAt+syncSettleTime || m.ballot.Unfinished(m.configEpoch) && c.now.Mono < m.ballot.CastAt()+syncRetry ||
 		m.sdown && c.now.Mono < m.sdownSince+syncRetry
 	status := c.syncStatus(m)
 	unchecked := status.State == SyncActive && !m.reportedOnThisConnection() // the master may have restarted

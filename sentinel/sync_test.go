@@ -84,3 +84,20 @@ func TestRestartAfterUnannouncedPromotionIsSDown(t *testing.T) {
 		require.Equal(t, c.down, m.syncDownTime() != farAway, name)
 	}
 }
+
+// An INFO from the moment of a promotion lists no replica, although writes may already succeed.
+//
+// Rule: SY-14.
+func TestFirstInfoOfANewMasterIsNoOutage(t *testing.T) {
+	c, m := masterWithOneReplica(t)
+	markResponding(c, &m.instance)
+	m.info.RunID, m.runID = "master", "master"
+	m.options.SyncReplicas, m.options.Quorum, m.configEpoch = 1, 1, 2
+	c.adoptRecord(m, syncrep.Record{Epoch: 2, Replicas: 1, Members: []syncrep.Member{{Addr: m.addr, RunID: "master"}, {Addr: m.replicas[0].addr, RunID: "replica"}}})
+	require.Equal(t, SyncActivating, c.syncStatus(m).State)
+	require.Empty(t, c.service(m, false).Refusal)
+
+	c.now.Mono += syncSettleTime
+	require.Equal(t, SyncBlocked, c.syncStatus(m).State)
+	require.Contains(t, c.service(m, false).Refusal, "synchronous mode is blocked")
+}
