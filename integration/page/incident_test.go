@@ -119,7 +119,7 @@ func TestMissedFailover(t *testing.T) {
 		b.says("h2", "Why "+now.Addr()+" was chosen")
 		b.until(fmt.Sprintf(`Date.parse(document.querySelector('.say time')?.dateTime) <= %d`, restarted.UnixMilli()))
 		b.says("#events", "+switch-master")
-		b.says("#events .sep", "are missing, because this Sentinel started then")
+		b.says("#events .sep", ", when it started")
 		b.lists(".tabs .num", "1")
 	}
 	link, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](`document.querySelector('#failovers a:last-child').hash`))

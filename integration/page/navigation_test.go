@@ -75,8 +75,15 @@ func TestNavigationWithManyMasters(t *testing.T) {
 	b.do(call(input.InsertText, input.InsertTextParams{Text: "x"}))
 	b.says("#list", "No master matches")
 
+	b.do(chromedp.KeyEvent(kb.Escape))
+	b.show("cache-700")
+	b.do(press("/"), call(input.InsertText, input.InsertTextParams{Text: "cache-7"}))
+	b.says(".filters", "All 111")
+	b.do(chromedp.KeyEvent(kb.Escape))
+	b.until(`document.querySelector('#list').scrollTop > 30000`) // at the selected master
+
 	// On a phone, the details are below the list.
-	b.do(chromedp.KeyEvent(kb.Escape), chromedp.EmulateViewport(390, 700), chromedp.Click(chromedp.CSS(".row:nth-child(3)")))
+	b.do(chromedp.EmulateViewport(390, 700), chromedp.Click(chromedp.CSS(".row:nth-child(3)")))
 	b.until(`document.querySelector('h1').textContent.startsWith('cache-1 ')`)
 	b.reveals("h1")
 	b.calm()
@@ -92,7 +99,9 @@ func TestFurtherFaultNeverLooksMilder(t *testing.T) {
 		return func(d *sentinel.Detail) { d.Problems = append(d.Problems, sentinel.Problems{{Code: code}}...) }
 	}
 	severe := []change{
-		func(d *sentinel.Detail) { d.Sync = &sentinel.SyncStatus{State: sentinel.SyncBlocked} },
+		func(d *sentinel.Detail) {
+			d.Sync = &sentinel.SyncStatus{State: sentinel.SyncBlocked, Quorum: 2, Members: []sentinel.SyncMember{{State: "valid"}}}
+		},
 		func(d *sentinel.Detail) {
 			d.Diagnosis = &diagnosis.Diagnosis{Outage: "writes have stopped", Problems: []diagnosis.Problem{}}
 		},
@@ -107,7 +116,11 @@ func TestFurtherFaultNeverLooksMilder(t *testing.T) {
 	degraded := healthy("degraded", "10.0.5.1")
 	problem("replica-down")(degraded)
 	degraded.Diagnosis = &diagnosis.Diagnosis{Problems: []diagnosis.Problem{{Code: "replica-down", Cause: "replica 10.0.5.12:6379 is down"}}}
-	masters := []*sentinel.Detail{degraded}
+	// The API calls synchronous mode blocked during an ordinary failover too.
+	ordinary := healthy("ordinary", "10.0.5.1")
+	ordinary.State = "suspected"
+	ordinary.Sync = &sentinel.SyncStatus{State: sentinel.SyncBlocked, Quorum: 2, Members: []sentinel.SyncMember{{State: "unreachable"}, {State: "valid"}, {State: "valid"}}}
+	masters := []*sentinel.Detail{degraded, ordinary}
 	for i, first := range severe {
 		for k, second := range further {
 			d := healthy(fmt.Sprintf("case-%d-%d", i, k), "10.0.5.1")
@@ -117,7 +130,8 @@ func TestFurtherFaultNeverLooksMilder(t *testing.T) {
 		}
 	}
 	b := open(t, newAPI(masters, nil), "#/m/degraded", smallWindow)
-	b.until(fmt.Sprintf(`document.querySelectorAll('.row .g.bad').length === %d`, len(severe)*len(further)))
-	b.says(".row:first-child", "Blocked")
+	b.until(fmt.Sprintf(`document.querySelectorAll('.row .g.bad').length === %d`, len(severe)*len(further)+1))
+	b.says(`.row[href$="/ordinary"]`, "Suspected")
+	b.says(`.row[href$="/case-0-0"]`, "Blocked")
 	b.lists(".row[aria-current] .w", "Degraded: replica 10.0.5.12:6379 is down")
 }

@@ -15,7 +15,7 @@ export function Feed({ store, name, report, answer }) {
   const { events = [], complete_since: since } = answer.value || {}, marks = (report?.marks || []).toReversed();
   const rows = events.map(e => html`<li key=${e.id} class="new"><${Time} at=${e.at} exact /><span><b class=${toneOf(e.name)}>${e.name}</b> ${!name && e.master ? html`<a href=${masterLink(e.master)}>${e.master}</a> ` : ''}<span class="soft">${e.payload}</span></span></li>`);
   if (since) {
-    rows.splice(events.filter(e => e.at >= since).length, 0, html`<li class="sep" key="gap">${!events.length && 'No events. '}Events before <${Time} at=${since} /> are missing${since === store.vitals.started_at && ', because this Sentinel started then'}.</li>`);
+    rows.splice(events.filter(e => e.at >= since).length, 0, html`<li class="sep" key="gap">${!events.length && 'No events. '}This Sentinel has no record before <${Time} at=${since} />${since === store.vitals.started_at && ', when it started'}.</li>`);
   }
   return html`<${Panel} id="events" title=${name ? 'Events' : 'All events'} kind=${name ? '' : 'all'} right=${name && html`<a href="#/events">all masters</a>`}>
     <${Refused} error=${answer.error} />

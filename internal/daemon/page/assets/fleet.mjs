@@ -79,7 +79,7 @@ function draw(canvas, { cells, size, height }, width, selected) {
 }
 
 /** Names the process that has the problem, which need not be the master. */
-const reasonOf = m => m.is === 'silent' ? m.address : plain(m.diagnosis?.problems[0], 'cause') || plain(m.sync, 'reason') || plain(m, 'not_ready_reason') || plain(m, 'why');
+const reasonOf = m => m.is === 'silent' ? m.address : plain(m.problems?.find(p => p.code === 'cluster-down'), 'text') || plain(m.diagnosis?.problems[0], 'cause') || plain(m.sync, 'reason') || plain(m, 'not_ready_reason') || plain(m, 'why');
 
 export function Band({ store, selected, theme }) {
   const canvas = useRef(), [width, setWidth] = useState(0), [dark, setDark] = useState();
@@ -98,10 +98,8 @@ export function Band({ store, selected, theme }) {
     const m = at(e);
     if (m) location.hash = masterLink(m.name);
   };
-  const rings = map ? store.flips.map(f => ({ ...f, cell: map.cells.find(c => c.m.name === f.name) })).filter(f => f.cell) : [];
   return html`<div class="band">
     <canvas ref=${canvas} role="img" aria-label="Status map; the list has the same data as text" onMouseMove=${point} onClick=${open}></canvas>
-    ${rings.map(f => html`<i key=${f.name + f.at} class=${'ring ' + states[f.is].tone} style=${{ left: f.cell.x + map.size / 2 + 'px', top: f.cell.y + map.size / 2 + 'px' }}></i>`)}
     <div class="groups" aria-hidden="true">${map && map.labels.map(l => html`<span style=${{ left: l.x + 'px', maxWidth: l.width - 2 + 'px' }}>${l.name} ${number(l.n)}</span>`)}</div>
   </div>`;
 }
@@ -157,10 +155,12 @@ export function List({ store, query, selected }) {
     const t = setTimeout(setFull, 40, key);
     return () => clearTimeout(t);
   }, [key]);
-  useEffect(() => { // not at first: the troubled ones at the top are more important
+  const isFirst = useRef(true); // the troubled masters at the top matter more than a selection from a link
+  if (query) isFirst.current = false;
+  useEffect(() => {
     const list = box.current, row = list.querySelector('[aria-current]'), top = row && row.offsetTop - list.offsetTop;
     if (row && (top < list.scrollTop || top + row.offsetHeight > list.scrollTop + list.clientHeight)) list.scrollTop = top - list.clientHeight / 3;
-  }, [selected]);
+  }, [selected, !isFirst.current && !query && full === key]);
   // A row that moves because its state has changed would lose the focus.
   const focused = document.activeElement.closest('.row');
   useLayoutEffect(() => { if (document.activeElement === document.body) focused?.focus({ preventScroll: true }); });

@@ -28,12 +28,12 @@ function Verdict({ m, asOf, detail, last, part, count, isOnly, hasSummary }) {
   const { shape, tone, word } = states[m.is], up = m.state === 'up' && !m.unresponsive_ms;
   const switched = last?.result === 'switched' && last.to === m.address;
   const now = detail || m, outage = now.diagnosis?.outage, limit = detail?.options?.['down-after-milliseconds'];
-  const sentence = m.is === 'silent' ? html`no reply since <${Time} at=${asOf - m.unresponsive_ms} /> (${duration(m.unresponsive_ms)}); no failover starts before down-after has passed` : html`<${Text} text=${m.why} commands=${m.commands} />`;
+  const sentence = m.is === 'silent' ? html`no reply since <${Time} at=${asOf - m.unresponsive_ms} /> (${duration(m.unresponsive_ms)})` : html`<${Text} text=${m.why} commands=${m.commands} />`;
   return html`<section class="panel" aria-label="Status">
     <div class="verdict"><div>
       ${!isOnly && html`<p class="crumbs"><a href="#/events">All masters</a> / ${m.name}</p>`}
       <h1>${m.name} ${up && !outage && html`<${Chip} shape="disc" tone="ok">Up<//>`} ${m.is === 'ready' ? html`<${Chip} shape="tick" tone="ok">Ready to fail over<//>` : html`<${Chip} shape=${shape} tone=${tone}>${word}<//>`} ${m.is !== 'held' && isHeld(m) && html`<${Chip} ...${states.held}>${states.held.word}<//>`} ${now.problems?.some(p => p.code === 'lost-writes') && html`<${Chip} shape="triangle" tone="bad">Writes may be lost<//>`}</h1>
-      <p class="spare ${now.spare_hosts && !now.problems && up ? 'ok' : 'warn'}">${now.spare_hosts ? plural(now.spare_hosts, 'more host') + ' can fail' : 'No more hosts can fail without a risk of an outage'}</p>
+      <p hidden=${!!m.unresponsive_ms} class="spare ${now.spare_hosts && !now.problems ? 'ok' : 'warn'}">${now.spare_hosts ? plural(now.spare_hosts, 'more host') + ' can fail' : 'No more hosts can fail without a risk of an outage'}</p>
       <${Outage} text=${outage} commands=${now.diagnosis?.commands} /><${Problems} m=${now} isInSummary=${hasSummary} />
       <p class="say"><b class="mono">${m.address}</b>${!outage && html`: ${sentence}`}. ${switched && html`It replaced <span class="mono">${last.from}</span> ${isLearned(last) ? 'before' : 'at'} <${Time} at=${switchTime(last)} />${last.phases?.writable_us > 0 && html` and was writable after <b>${duration(last.phases.writable_us / 1000)}</b>`}.`}</p>
       </div>

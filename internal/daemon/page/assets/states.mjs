@@ -33,9 +33,10 @@ const hasProblem = (m, code) => m.problems?.some(p => p.code === code);
 export function stateOf(m) {
   if (m.state === 'failing_over') return 'failing';
   if (m.verdict === 'disputed') return 'blocked';
-  if (m.state === 'down') return needsHelp.includes(m.verdict) || m.sync && validMembers(m.sync) < m.sync.quorum ? 'blocked' : 'down';
+  // The API calls synchronous mode blocked in every failover. A group that was blocked before also lacks members or votes.
+  const isStuck = needsHelp.includes(m.verdict) || m.sync && (validMembers(m.sync) < m.sync.quorum || m.sentinels_usable < m.needed);
+  if (m.state === 'down' || m.state === 'suspected') return isStuck ? 'blocked' : m.state;
   if (m.sync?.state === 'blocked') return 'blocked';
-  if (m.state === 'suspected') return 'suspected';
   if (m.unresponsive_ms) return 'silent';
   if (hasProblem(m, 'out-of-memory')) return 'full';
   if (hasProblem(m, 'cluster-down')) return 'refusing';

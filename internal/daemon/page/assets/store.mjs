@@ -15,7 +15,6 @@ export const store = {
   vitals: {},
   asOf: 0, // when the request for the latest masters was sent; 0 before the first reply
   errors: {}, // of the last requests for `masters` and `vitals`
-  flips: [], // masters that changed their state lately: { name, at, is }
   said: '', // for screen readers
 };
 
@@ -92,10 +91,7 @@ export function useAnswer(path, every, news) {
 function put(m, old) {
   m.is = stateOf(m);
   store.masters.set(m.name, m);
-  if (!old || old.is === m.is) return;
-  const at = Date.now();
-  store.flips = [...store.flips.filter(f => f.at > at - 5000), { name: m.name, at, is: m.is }].slice(-20);
-  store.said = `${m.name}: ${states[m.is].word}`;
+  if (old && old.is !== m.is) store.said = `${m.name}: ${states[m.is].word}`;
 }
 
 async function loadMasters() {
