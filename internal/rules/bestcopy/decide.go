@@ -141,7 +141,7 @@ func startedAsMaster(e Entry) bool {
 
 // winsTie decides between server k and an earlier one whose copy ranks the same.
 func (t *table) winsTie(k, other int) bool {
-	age, otherAge := t.idAge(t.Servers[k].Info), t.idAge(t.Servers[other].Info)
+	age, otherAge := t.streamAge(k), t.streamAge(other)
 	switch {
 	case age != otherAge:
 		// A master without a backlog accepts writes without advancing its offset. They reach its first
@@ -152,7 +152,23 @@ func (t *table) winsTie(k, other int) bool {
 	case other == Master:
 		return false // its clients can stay
 	}
-	return replication.Better(t.reports[k].Candidate, t.reports[other].Candidate)
+	candidate, rival := t.reports[k].Candidate, t.reports[other].Candidate
+	if t.shareID(k, other) {
+		candidate.Foreign = rival.Foreign // one stream is one data set
+	}
+	return replication.Better(candidate, rival)
+}
+
+// streamAge is the lowest idAge among the servers with k's replication ID. They have the same
+// stream, but one that has taken a full sync no longer reports the ID from which it branched.
+func (t *table) streamAge(k int) int {
+	age := t.idAge(t.Servers[k].Info)
+	for _, other := range t.where(t.isPromotable) {
+		if t.shareID(k, other) {
+			age = min(age, t.idAge(t.Servers[other].Info))
+		}
+	}
+	return age
 }
 
 func (t *table) hasKeys(k int) bool { return t.reports[k].Copy.Keys > 0 }

@@ -141,6 +141,11 @@ func TestLaterReplicationIDWinsAtEqualOffsets(t *testing.T) {
 	runDecisions(t, []decisionCase{
 		{"only a replica has the later ID", "promote best r2", func(g *testGroup) { restartAll(g, r2) }},
 		{"the master has it too", "promote best m", func(g *testGroup) { restartAll(g, Master, r2) }},
+		{"a replica that shares its stream needs no ID from the history", "promote best r1", func(g *testGroup) {
+			restartAll(g)
+			g.info(r1).ReplID, g.info(r1).Priority = "c", 10
+			g.info(r2).ReplID, g.info(r2).ReplID2, g.info(r2).SecondOffset = "c", "b", 1001
+		}},
 		{"no server has it", "promote best m", func(g *testGroup) { restartAll(g) }},
 	})
 }
