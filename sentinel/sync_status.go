@@ -105,7 +105,8 @@ func (c *Core) syncStatus(m *master) SyncStatus {
 	}
 	blocked := c.syncBlocked(m, servers)
 	// The replicas connect to a new master within moments, but its INFO is read only once a second.
-	if blocked.isFromInfo && c.now.Mono < m.sync.recordAt+syncSettleTime {
+	isNewRecord := m.sync.recordAt > m.monitoredSince // unlike one that was loaded at the start
+	if blocked.isFromInfo && isNewRecord && c.now.Mono < m.sync.recordAt+syncSettleTime {
 		status.State, status.Reason, status.isSettling = SyncActivating, "the members have just changed, and the master has not reported them online yet", true
 		return status
 	}
@@ -223,13 +224,17 @@ func (c *Core) syncBlocked(m *master, servers []syncrep.Server) blockage {
 		}
 		return blockage{cause: "the master is down"}
 	}
-	if why := c.syncWithheld(m); why != "" || servers[0].Info == nil || m.failover.state != stateNone {
+	if why := c.syncWithheld(m); why != "" || m.failover.state != stateNone {
 		return blockage{cause: why}
 	}
-	if !record.Serves(servers[0].Info) {
+	// The last INFO under this record still counts if the master has stopped replying, because that cannot end a blockage.
+	if servers[0].Info == nil && !record.Serves(&m.info) {
+		return blockage{}
+	}
+	if !record.Serves(&m.info) {
 		return blockage{cause: "the master's role or replication ID has changed, and its replicas have not followed yet", isFromInfo: true}
 	}
-	if n := record.Online(servers[0].Info); n < record.Replicas {
+	if n := record.Online(&m.info); n < record.Replicas {
 		return blockage{cause: fmt.Sprintf("the master has %s online, and a write needs %d", plural.Count(n, "member replica"), record.Replicas), isFromInfo: true}
 	}
 	return blockage{}

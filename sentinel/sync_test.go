@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/rules/syncrep"
+	"gosentinel/replication"
 )
 
 // The leader that keeps a restarted master closes the other Sentinels' connections to it. If their
@@ -91,13 +92,17 @@ func TestRestartAfterUnannouncedPromotionIsSDown(t *testing.T) {
 func TestFirstInfoOfANewMasterIsNoOutage(t *testing.T) {
 	c, m := masterWithOneReplica(t)
 	markResponding(c, &m.instance)
-	m.info.RunID, m.runID = "master", "master"
+	m.info.RunID, m.runID, m.info.Role, m.info.ReplID = "master", "master", replication.Master, "id"
 	m.options.SyncReplicas, m.options.Quorum, m.configEpoch = 1, 1, 2
-	c.adoptRecord(m, syncrep.Record{Epoch: 2, Replicas: 1, Members: []syncrep.Member{{Addr: m.addr, RunID: "master"}, {Addr: m.replicas[0].addr, RunID: "replica"}}})
+	c.now.Mono += time.Millisecond
+	c.adoptRecord(m, syncrep.Record{Epoch: 2, Replicas: 1, ReplID: "id", Members: []syncrep.Member{{Addr: m.addr, RunID: "master"}, {Addr: m.replicas[0].addr, RunID: "replica"}}})
 	require.Equal(t, SyncActivating, c.syncStatus(m).State)
 	require.Empty(t, c.service(m, false).Refusal)
 
 	c.now.Mono += syncSettleTime
 	require.Equal(t, SyncBlocked, c.syncStatus(m).State)
 	require.Contains(t, c.service(m, false).Refusal, "synchronous mode is blocked")
+
+	m.link.cmd.state = connClosed
+	require.Equal(t, SyncBlocked, c.syncStatus(m).State, "losing the master too does not end the blockage")
 }
