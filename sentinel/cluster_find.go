@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/cluster"
 	"gosentinel/internal/base/plural"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/wire/syntax"
 	"gosentinel/quorum"
 	"gosentinel/replication"

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"gosentinel/cluster"
 	"gosentinel/internal/rules/bestcopy"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/rules/health"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/cluster"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/testkit/tier"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"

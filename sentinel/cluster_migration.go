@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/cluster"
 	"gosentinel/internal/base/plural"
 	"gosentinel/internal/rules/advice"
+	"gosentinel/internal/rules/cluster"
 )
 
 // This file reports slot migrations, and keeps planned switchovers away from them.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/cluster"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/cluster"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/replication"
 )
 

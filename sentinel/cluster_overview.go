@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"gosentinel/cluster"
 	"gosentinel/internal/base/plural"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/wire/syntax"
 	"gosentinel/quorum"
 )

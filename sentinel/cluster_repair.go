@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/cluster"
 	"gosentinel/internal/base/plural"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"gosentinel/cluster"
 	"gosentinel/conf"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/replication"

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/cluster"
 	"gosentinel/internal/base/invariant"
+	"gosentinel/internal/rules/cluster"
 )
 
 // The decision for one shard depends on all nodes of its cluster. Re-evaluating every failed shard after every reply

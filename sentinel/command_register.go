@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"time"
 
-	"gosentinel/cluster"
 	"gosentinel/conf"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"gosentinel/cluster"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/replication"
 )
 

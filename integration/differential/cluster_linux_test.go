@@ -17,9 +17,9 @@ import (
 	"testing"
 	"time"
 
-	"gosentinel/cluster"
 	"gosentinel/integration/disk"
 	"gosentinel/integration/netns"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/testkit/testbed"
 	"gosentinel/internal/testkit/workload"

@@ -11,9 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/cluster"
 	"gosentinel/integration/disk"
 	"gosentinel/integration/fixture"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/testkit/testbed"
 	"gosentinel/internal/testkit/tier"
 	"gosentinel/internal/wire/reply"

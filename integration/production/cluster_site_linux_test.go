@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/cluster"
 	"gosentinel/integration/fixture"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/testkit/testbed"
 )
 

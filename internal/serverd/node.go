@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"time"
 
-	"gosentinel/cluster"
 	"gosentinel/internal/rules/advice"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/sys/platform"
 )

@@ -8,7 +8,7 @@ import (
 	"io/fs"
 	"strings"
 
-	"gosentinel/cluster"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/sys/readlimit"
 )
 

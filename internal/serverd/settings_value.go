@@ -3,7 +3,7 @@ package serverd
 import (
 	"strings"
 
-	"gosentinel/cluster"
+	"gosentinel/internal/rules/cluster"
 )
 
 // Value returns the first word of the first of these directives that is set, or "".

@@ -9,16 +9,16 @@ const withHazards = 2 * inClusters
 // clusterDefects are those of the table in the specification of Redis Cluster, in its order.
 var clusterDefects = []defect{
 	{name: "a node that says that all is well is not heard", rule: "I-50", first: inClusters, edits: []edit{
-		{"cluster/decide.go", `if s.Witness != "" && !skipsWitness {`, `if s.Witness != "" && !skipsWitness && false {`},
+		{"internal/rules/cluster/decide.go", `if s.Witness != "" && !skipsWitness {`, `if s.Witness != "" && !skipsWitness && false {`},
 	}},
 	{name: "silent masters are not waited for", ci: true, transcript: "cluster-silent.txt", shows: `BROKEN .* I-51: .*`, edits: []edit{
-		{"cluster/decide.go", "if until > o.Now {", "if until > o.Now+time.Hour {"},
+		{"internal/rules/cluster/decide.go", "if until > o.Now {", "if until > o.Now+time.Hour {"},
 	}},
 	{name: "silence is taken for death", transcript: "cluster-silent.txt", shows: `BROKEN .* I-51: .*`, edits: []edit{
 		{"sentinel/cluster_outlook.go", "	return cluster.Silent\n", "	return cluster.Dead\n"},
 	}},
 	{name: "who needs no full coverage is thought to stop", transcript: "cluster-partial.txt", shows: `BROKEN .* I-51: .*`, edits: []edit{
-		{"cluster/decide.go", "	if o.Partial {", "	if false {"},
+		{"internal/rules/cluster/decide.go", "	if o.Partial {", "	if false {"},
 	}},
 	{name: "a takeover is never proven", transcript: "cluster-two-replicas.txt", shows: `aborted: it did not report the master role in time`, edits: []edit{
 		{"sentinel/failover.go", "if m.shard != nil && !m.ownsShard(r) {", "if m.shard != nil {"},
@@ -30,7 +30,7 @@ var clusterDefects = []defect{
 		{"sentinel/cluster_order.go", "if rc.member(r.addr).state.CurrentEpoch <= epoch {", "if false {"},
 	}},
 	{name: "a second node takes over beside one whose epoch is too low", transcript: "cluster-unproven-owner.txt", shows: `BROKEN .* I-52: .*`, edits: []edit{
-		{"cluster/decide.go", `if s.Taken != "" {`, "if false {"},
+		{"internal/rules/cluster/decide.go", `if s.Taken != "" {`, "if false {"},
 	}},
 	{name: "always the same node is to rise before the owner", transcript: "cluster-turns-to-rise.txt", shows: `-failover-abort-not-elected master`, edits: []edit{
 		{"sentinel/cluster_order.go", "rc.memberToChange(at.addr).raisedAt = c.now.Mono", ""},
@@ -54,14 +54,14 @@ var clusterDefects = []defect{
 		{"sentinel/failover_select.go", "m.awaitsNodeAheadOf(chosen.replica)", "false"},
 	}},
 	{name: "a shard waits for one that nobody can save", transcript: "cluster-shard-gone.txt", shows: `5461-10922 nobody`, edits: []edit{
-		{"cluster/decide.go", "s.Lost && s.Promising && due(s)", "s.Lost && due(s)"},
+		{"internal/rules/cluster/decide.go", "s.Lost && s.Promising && due(s)", "s.Lost && due(s)"},
 	}},
 	{name: "the rest of a rescue is left to the cluster", rule: "I-54", first: inClusters, edits: []edit{
-		{"cluster/decide.go", "case s.Stranded:", "case s.Stranded && false:"},
-		{"cluster/decide.go", "case hurry:", "case hurry && false:"},
+		{"internal/rules/cluster/decide.go", "case s.Stranded:", "case s.Stranded && false:"},
+		{"internal/rules/cluster/decide.go", "case hurry:", "case hurry && false:"},
 	}},
 	{name: "replicas of two shards ask for votes at once", test: "TestDecide", edits: []edit{
-		{"cluster/decide.go", "o.firstForced >= 0 && o.firstForced < of", "false"},
+		{"internal/rules/cluster/decide.go", "o.firstForced >= 0 && o.firstForced < of", "false"},
 	}},
 	{name: "a master is known by its role alone", rule: "I-57", first: inClusters, edits: []edit{
 		{"sentinel/failover.go", "if m.shard != nil && !m.ownsShard(r) {", "if false {"},
@@ -79,7 +79,7 @@ var clusterDefects = []defect{
 		{"sentinel/cluster_hold.go", "[]string{migrating[m.shard.owner], unseen,", "[]string{"},
 	}},
 	{name: "rescue takes over another shard during a migration", ci: true, transcript: "cluster-open-slot.txt", shows: `BROKEN .* I-58: .*`, edits: []edit{
-		{"cluster/decide.go", "if o.firstUnsafe >= 0 {", "if false {"},
+		{"internal/rules/cluster/decide.go", "if o.firstUnsafe >= 0 {", "if false {"},
 	}},
 	{name: "the open slots of a dead master are forgotten", transcript: "cluster-open-slot-both.txt", shows: `BROKEN .* I-58: .*`, edits: []edit{
 		{"sentinel/cluster_hold.go", "if x == nil || len(x.open) == 0 {", "if x == nil || i.sdown {"},

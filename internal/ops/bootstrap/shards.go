@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"gosentinel/cluster"
 	"gosentinel/internal/ops/hostplan"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/rules/placement"
 	"gosentinel/internal/wire/syntax"
 )

@@ -8,9 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/cluster"
 	"gosentinel/internal/ops/bootstrap"
 	"gosentinel/internal/ops/hostplan"
+	"gosentinel/internal/rules/cluster"
 )
 
 // nodeSetup reads the files of a host with nodes on these ports. lines begin at line 3 of server.conf.

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"syscall"
 
-	"gosentinel/cluster"
 	"gosentinel/internal/ops/hostplan"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/wire/syntax"
 )
 

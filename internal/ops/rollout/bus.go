@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"gosentinel/cluster"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/survey"
 )
 

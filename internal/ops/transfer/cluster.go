@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"sync"
 
-	"gosentinel/cluster"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/wire/reply"
 	"gosentinel/internal/wire/syntax"

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"gosentinel/cluster"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/rules/timeline"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/wire/reply"

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/cluster"
 	"gosentinel/internal/proxy/slots"
+	"gosentinel/internal/rules/cluster"
 )
 
 // This file copies keys from a temporary server to their owners. It uses DUMP and RESTORE instead of MIGRATE,

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/cluster"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/wire/reply"
 )

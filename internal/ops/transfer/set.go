@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/cluster"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/sys/readlimit"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gosentinel/guard"
+	"gosentinel/internal/proxy/guard"
 	"gosentinel/internal/proxy/managed"
 	"gosentinel/internal/proxy/sockets"
 	"gosentinel/internal/sys/platform"

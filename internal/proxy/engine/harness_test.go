@@ -18,8 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"gosentinel/guard"
 	"gosentinel/internal/proxy/engine"
+	"gosentinel/internal/proxy/guard"
 	"gosentinel/internal/proxy/slots"
 	"gosentinel/internal/proxy/sockets"
 	"gosentinel/internal/sys/platform"

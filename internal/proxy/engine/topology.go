@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"gosentinel/guard"
+	"gosentinel/internal/proxy/guard"
 	"gosentinel/internal/proxy/slots"
 )
 

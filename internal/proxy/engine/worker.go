@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"gosentinel/guard"
 	"gosentinel/internal/proxy/catalog"
+	"gosentinel/internal/proxy/guard"
 	"gosentinel/internal/proxy/sockets"
 	"gosentinel/internal/wire/resp"
 )

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gosentinel/cluster"
 	"gosentinel/internal/proxy/engine"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/wire/reply"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"gosentinel/cluster"
 	"gosentinel/internal/proxy/engine"
+	"gosentinel/internal/rules/cluster"
 )
 
 // confirmations holds the engine's requests for an up-to-date cluster topology, oldest first.

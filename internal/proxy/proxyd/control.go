@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/guard"
 	"gosentinel/internal/proxy/engine"
+	"gosentinel/internal/proxy/guard"
 	"gosentinel/internal/wire/resp"
 )
 

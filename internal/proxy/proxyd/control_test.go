@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/guard"
+	"gosentinel/internal/proxy/guard"
 )
 
 // Rule: P-56: what was sent before a hold is answered, however long it takes the master; nothing new is sent.

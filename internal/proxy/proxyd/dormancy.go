@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gosentinel/guard"
 	"gosentinel/internal/proxy/engine"
+	"gosentinel/internal/proxy/guard"
 	"gosentinel/internal/proxy/isolation"
 )
 

@@ -1,7 +1,7 @@
 package proxyd
 
 import (
-	"gosentinel/guard"
+	"gosentinel/internal/proxy/guard"
 	"gosentinel/internal/wire/resp"
 )
 

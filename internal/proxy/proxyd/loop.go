@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/guard"
 	"gosentinel/internal/proxy/engine"
+	"gosentinel/internal/proxy/guard"
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/internal/wire/reply"
 	"gosentinel/internal/wire/resp"

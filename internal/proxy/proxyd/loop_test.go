@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/guard"
 	"gosentinel/internal/proxy/engine"
+	"gosentinel/internal/proxy/guard"
 	"gosentinel/internal/wire/reply"
 	"gosentinel/internal/wire/resp"
 )

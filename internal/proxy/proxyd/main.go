@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
-	"gosentinel/guard"
 	"gosentinel/internal/proxy/engine"
+	"gosentinel/internal/proxy/guard"
 	"gosentinel/internal/sys/filewatch"
 )
 

@@ -4,8 +4,8 @@ import (
 	"reflect"
 	"time"
 
-	"gosentinel/cluster"
 	"gosentinel/internal/proxy/engine"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/wire/reply"
 )
 

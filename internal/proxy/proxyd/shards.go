@@ -11,9 +11,9 @@ import (
 	"strconv"
 	"time"
 
-	"gosentinel/cluster"
 	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/proxy/isolation"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/wire/resp"
 )
 

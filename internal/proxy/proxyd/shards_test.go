@@ -11,10 +11,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/cluster"
 	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/proxy/isolation"
 	"gosentinel/internal/proxy/managed"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/replication"
 )
 

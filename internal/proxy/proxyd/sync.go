@@ -3,8 +3,8 @@ package proxyd
 import (
 	"context"
 
-	"gosentinel/guard"
 	"gosentinel/internal/proxy/engine"
+	"gosentinel/internal/proxy/guard"
 	"gosentinel/internal/rules/syncrep"
 )
 

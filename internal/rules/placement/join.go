@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strconv"
 
-	"gosentinel/cluster"
+	"gosentinel/internal/rules/cluster"
 )
 
 // Node is what one running node has reported.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"gosentinel/cluster"
+	"gosentinel/internal/rules/cluster"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/cluster"
+	"gosentinel/internal/rules/cluster"
 )
 
 func hostsUpTo(n int) (hosts []string) {

@@ -2,5 +2,5 @@
 //
 // A count must never make a Sentinel need more votes or leases than it would without one, except that it
 // counts at least the expected number. It therefore cannot protect a group from a forgotten Sentinel that
-// still runs. model/members.pml shows what holds, and what such a Sentinel can do.
+// still runs. internal/testkit/model/members.pml shows what holds, and what such a Sentinel can do.
 package roster

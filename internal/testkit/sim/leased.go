@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"gosentinel/guard"
+	"gosentinel/internal/proxy/guard"
 )
 
 // supersession is an order by which the holder of the votes of an epoch makes an

@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"time"
 
-	"gosentinel/guard"
 	"gosentinel/internal/base/rng"
 	"gosentinel/internal/proxy/commit"
+	"gosentinel/internal/proxy/guard"
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"

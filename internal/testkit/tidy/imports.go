@@ -9,13 +9,13 @@ import (
 const module = "gosentinel/"
 
 // pureFolders have only deterministic packages (S2.1).
-var pureFolders = []string{"internal/base", "internal/wire", "internal/rules"}
+var pureFolders = []string{"internal/base", "internal/wire", "internal/rules", "sentinel"}
 
 // purePackages are the deterministic packages elsewhere. Their subpackages are not included.
 var purePackages = []string{
-	"cluster", "conf", "guard", "quorum", "replication", "sentinel",
+	"conf", "quorum", "replication",
 	"internal/ops/defaults", "internal/ops/doctor", "internal/ops/drain", "internal/ops/hostplan", "internal/ops/retention", "internal/ops/revision",
-	"internal/proxy/catalog", "internal/proxy/commit", "internal/proxy/isolation", "internal/proxy/slots", "internal/testkit/sim",
+	"internal/proxy/catalog", "internal/proxy/commit", "internal/proxy/guard", "internal/proxy/isolation", "internal/proxy/slots", "internal/testkit/sim",
 }
 
 func isPure(dir string) bool {

@@ -157,7 +157,7 @@ func TestPageQuotes(t *testing.T) {
 	} {
 		said.WriteString(Decide(o, 0).Because + "\n")
 	}
-	page, err := os.ReadFile("../docs/guides/cluster.md")
+	page, err := os.ReadFile("../../../docs/guides/cluster.md")
 	require.NoError(t, err)
 	_, table, _ := strings.Cut(string(page), "## Troubleshooting")
 	table, _, _ = strings.Cut(table, "\n## ")

@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/guard"
 	"gosentinel/internal/base/rng"
+	"gosentinel/internal/proxy/guard"
 	"gosentinel/internal/testkit/tier"
 )
 
