@@ -9,6 +9,7 @@ import (
 	"gosentinel/internal/base/plural"
 	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/rules/cluster"
+	"gosentinel/sentinel/internal/diagnose"
 )
 
 // This file reports slot migrations, and keeps planned switchovers away from them.
@@ -112,7 +113,7 @@ func (c *Core) findMigrations(rc *redisCluster, add addFinding) {
 	}
 	first := &rc.shards[0].instance
 	if atomic != nil {
-		add(findingSlotsMoving, first, "an atomic slot migration is running on %s", strings.Join(atomic, ", ")).advise("Wait for it before you restart a node")
+		add(diagnose.CodeSlotsMoving, first, "an atomic slot migration is running on %s", strings.Join(atomic, ", ")).Advise("Wait for it before you restart a node")
 	}
 	rc.eachOpenSlot(func(_ *instance, m cluster.Migration, _ []string) { open = append(open, m.Slot) })
 	if open == nil {
@@ -120,8 +121,8 @@ func (c *Core) findMigrations(rc *redisCluster, add addFinding) {
 	}
 	count, fix := plural.Count(rc.openSlots(), "slot"), rc.finishCommand()
 	if c.now.Mono-rc.openChangedAt > staleAfter {
-		add(findingSlotsLost, first, "%s in migration for more than %s", count, plural.Count(int(staleAfter/time.Minute), "minute")).advise("To finish the migration, run %s", fix)
+		add(diagnose.CodeSlotsLost, first, "%s in migration for more than %s", count, plural.Count(int(staleAfter/time.Minute), "minute")).Advise("To finish the migration, run %s", fix)
 		return
 	}
-	add(findingSlotsMoving, first, "%s in migration, starting at slot %d", count, slices.Min(open)).advise("Wait for it before you restart a node or, if its tool has stopped, run %s", fix)
+	add(diagnose.CodeSlotsMoving, first, "%s in migration, starting at slot %d", count, slices.Min(open)).Advise("Wait for it before you restart a node or, if its tool has stopped, run %s", fix)
 }

@@ -15,6 +15,7 @@ import (
 	"gosentinel/internal/wire/syntax"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/diagnose"
 )
 
 // This file gathers the facts for package roster, which applies expected-sentinels and expected-replicas.
@@ -186,8 +187,8 @@ func (m *master) replicasInSync() (n int) {
 func (c *Core) findUnexpectedCounts(m *master, add addFinding) {
 	for _, r := range m.replicas {
 		if r.mayBeFormerMaster() && r.reportedOnThisConnection() {
-			add(findingMemberCount, &r.instance, "%s may be a former master or an unrelated server, so it is left alone and accepts writes", r.name).
-				advise("If it belongs to this group, run `REPLICAOF %s %d` on it, which discards its data. "+
+			add(diagnose.CodeMemberCount, &r.instance, "%s may be a former master or an unrelated server, so it is left alone and accepts writes", r.name).
+				Advise("If it belongs to this group, run `REPLICAOF %s %d` on it, which discards its data. "+
 					"Otherwise run %s", syntax.RedisWord(m.addr.Shown(c.announceHostnames)), m.addr.Port, advice.Gosentinel("forget", "replica", m.name, r.name))
 		}
 	}
@@ -196,7 +197,7 @@ func (c *Core) findUnexpectedCounts(m *master, add addFinding) {
 		return
 	}
 	if m.wantsSync() {
-		add(findingMemberCount, &m.instance, "expected-sentinels and expected-replicas have no effect in synchronous mode").advise("Remove them")
+		add(diagnose.CodeMemberCount, &m.instance, "expected-sentinels and expected-replicas have no effect in synchronous mode").Advise("Remove them")
 		return
 	}
 	var causes, steps []string
@@ -208,7 +209,7 @@ func (c *Core) findUnexpectedCounts(m *master, add addFinding) {
 		note("expected-replicas is "+itoa(o.ExpectedReplicas)+", but the master has "+plural.Count(known, "known replica"), "Start the other replicas, or lower expected-replicas")
 	}
 	if causes != nil {
-		add(findingMemberCount, &m.instance, "%s", strings.Join(causes, "; ")).advise("%s", strings.Join(steps, advice.Separator))
+		add(diagnose.CodeMemberCount, &m.instance, "%s", strings.Join(causes, "; ")).Advise("%s", strings.Join(steps, advice.Separator))
 	}
 }
 

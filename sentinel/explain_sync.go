@@ -9,6 +9,7 @@ import (
 	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/diagnose"
 )
 
 // How verdicts, explanations, findings and dry runs present synchronous mode.
@@ -145,19 +146,19 @@ func (c *Core) findSync(m *master, add addFinding) {
 	switch stuckAt := m.findings.syncStuckAt; {
 	case stuckAt == 0 || c.now.Mono < stuckAt:
 	case s.State == SyncBlocked && c.isPartitionedFromMaster(m):
-		add(findingSyncBlocked, &m.instance, "%s", s.Reason)
+		add(diagnose.CodeSyncBlocked, &m.instance, "%s", s.Reason)
 	case s.State == SyncBlocked:
-		add(findingSyncBlocked, &m.instance, "proxies accept no writes, because synchronous mode is %s", s.Summary())
+		add(diagnose.CodeSyncBlocked, &m.instance, "proxies accept no writes, because synchronous mode is %s", s.Summary())
 	case c.allProxiesRefuse(m):
-		add(findingSyncBlocked, &m.instance, "a proxy refuses all commands: %s", s.Refusal)
+		add(diagnose.CodeSyncBlocked, &m.instance, "a proxy refuses all commands: %s", s.Refusal)
 	case s.State == SyncActivating:
-		add(findingSyncActivating, &m.instance, "proxies hold commands, because synchronous mode is %s", s.Summary())
+		add(diagnose.CodeSyncActivating, &m.instance, "proxies hold commands, because synchronous mode is %s", s.Summary())
 	}
 	switch {
 	case s.NoSpare:
-		add(findingSyncNoSpare, &c.lostSpare(m, s.Members).instance, "%s", s.Risk)
+		add(diagnose.CodeSyncNoSpare, &c.lostSpare(m, s.Members).instance, "%s", s.Risk)
 	case s.Risk != "":
-		add(findingSyncAtRisk, &m.instance, "%s", s.Risk)
+		add(diagnose.CodeSyncAtRisk, &m.instance, "%s", s.Risk)
 	}
 	var missing []string
 	for _, member := range s.Members {
@@ -170,21 +171,21 @@ func (c *Core) findSync(m *master, add addFinding) {
 		if s.Risk != "" || s.State != SyncActive {
 			effect = "a failover may be blocked"
 		}
-		add(findingSyncMemberMissing, &m.instance, "%s, so %s", strings.Join(missing, ", "), effect).advise("The member leaves automatically once enough other replicas are in sync")
+		add(diagnose.CodeSyncMemberMissing, &m.instance, "%s, so %s", strings.Join(missing, ", "), effect).Advise("The member leaves automatically once enough other replicas are in sync")
 	}
 	for _, r := range m.replicas {
 		if r.isRejecting() {
-			add(findingSyncMemberMissing, &r.instance, "it %s, so it cannot be a member", syncrep.Rejecting.Describe()).advise("%s", r.rejectionAdvice())
+			add(diagnose.CodeSyncMemberMissing, &r.instance, "it %s, so it cannot be a member", syncrep.Rejecting.Describe()).Advise("%s", r.rejectionAdvice())
 		}
 	}
 	for _, p := range m.peers {
 		if k := p.sync.setting.Replicas; p.sync.heard && p.counts() && !p.sdown && k != s.Setting {
-			add(findingSyncSettings, &p.instance, "sync-replicas is %d on this peer and %d on this Sentinel, and %d is in force", k, s.Setting, s.Replicas).advise("%s", advice.Sentences("Set the same value on all Sentinels", c.advised(m).HowToChange()))
+			add(diagnose.CodeSyncSettings, &p.instance, "sync-replicas is %d on this peer and %d on this Sentinel, and %d is in force", k, s.Setting, s.Replicas).Advise("%s", advice.Sentences("Set the same value on all Sentinels", c.advised(m).HowToChange()))
 		}
 	}
 	// The complaint is logged again every complaintEvery for as long as the proxy requests leases.
 	if x := m.link.complaints.find(topicOldProxy, m.name); x != nil && c.now.Mono < x.told+complaintEvery+findEvery {
-		add(findingSyncOldProxy, &m.instance, "a proxy of a version without synchronous mode was refused a write lease, so its clients cannot write").advise("Upgrade the proxy")
+		add(diagnose.CodeSyncOldProxy, &m.instance, "a proxy of a version without synchronous mode was refused a write lease, so its clients cannot write").Advise("Upgrade the proxy")
 	}
 }
 

@@ -7,183 +7,13 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/base/plural"
-	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/internal/wire/syntax"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/diagnose"
 )
-
-// findingCode is something that an operator should know of before it costs a
-// failover: a row of findingKinds.
-type findingCode uint8
-
-const (
-	findingNotSaved findingCode = iota
-	findingNoMajority
-	findingQuorumTooLarge
-	findingQuorumOne
-	findingOneSentinel
-	findingTwoSentinels
-	findingEvenSentinels
-	findingStalePeer
-	findingStaleReplica
-	findingStartFailed
-	findingReloadRejected
-	findingBackupOverdue
-	findingNoCandidate
-	findingForeignData
-	findingNoMinReplicas
-	findingFewGoodReplicas
-	findingHandover
-	findingOriginals
-	findingClaimed
-	findingLostMaster
-	findingHeld
-	findingUnacknowledged
-	findingUnsigned
-	findingForged
-	findingStranger
-	findingStuckFailover
-	findingOpenPort
-	findingClusterNode
-	findingClusterStuck
-	findingNoReplica
-	findingSlotsLost
-	findingTakeoverAlways
-	findingClusterAddress
-	findingClusterRoles
-	findingHostLoss
-	findingClusterUnknown
-	findingReplicaDown
-	findingReplicaLinkDown
-	findingPeerDown
-	findingSyncAtRisk
-	findingSyncNoSpare
-	findingClusterDown
-	findingMastersPiledUp
-	findingOutOfMemory
-	findingMemoryNearlyFull
-	findingPersistence
-	findingUnmatchedCandidate
-	findingUnmatchedZone
-	findingLoading
-	findingTLSMismatch
-	findingSyncBlocked
-	findingSyncActivating
-	findingSyncMemberMissing
-	findingSyncSettings
-	findingSyncOldProxy
-	findingNeverReached
-	findingSyncLoop
-	findingStalledDisk
-	findingConfigOutdated
-	findingMasterNotPreferred
-	findingLostWrites
-	findingRewriteNeeded
-	findingMemberCount
-	findingUnmappedMaster
-	findingTLSExpiry
-	findingUnmappedReplica
-	findingDiskFull
-	findingIneffectiveSetting
-	findingSlotsMoving
-	findingClock
-	findingProxyError
-	findingUnassigned
-	findingNoMemoryLimit
-	findingProxyRefused
-	findingWritesPaused
-)
-
-// findingKinds are the names of findings, and how much they matter.
-//
-// Rule: G-9.
-var findingKinds = [...]struct {
-	name  string
-	level Level
-}{
-	findingNotSaved:        {"not-saved", LevelWarning},
-	findingNoMajority:      {"no-majority", LevelWarning},
-	findingQuorumTooLarge:  {"quorum-too-large", LevelWarning},
-	findingQuorumOne:       {"quorum-one", LevelNotice},
-	findingOneSentinel:     {"one-sentinel", LevelNotice},
-	findingTwoSentinels:    {"two-sentinels", LevelWarning},
-	findingEvenSentinels:   {"even-sentinels", LevelNotice},
-	findingStalePeer:       {"stale-peer", LevelWarning},
-	findingStaleReplica:    {"stale-replica", LevelWarning},
-	findingMemberCount:     {"member-count", LevelWarning},
-	findingStartFailed:     {"start-failed", LevelWarning},
-	findingReloadRejected:  {"reload-rejected", LevelWarning},
-	findingBackupOverdue:   {"backup-overdue", LevelWarning},
-	findingRewriteNeeded:   {"rewrite-needed", LevelWarning},
-	findingDiskFull:        {"disk-full", LevelWarning},
-	findingConfigOutdated:  {"config-outdated", LevelWarning},
-	findingNoCandidate:     {"no-candidate", LevelWarning},
-	findingForeignData:     {"foreign-data", LevelWarning},
-	findingNoMinReplicas:   {"no-min-replicas", LevelNotice},
-	findingFewGoodReplicas: {"few-good-replicas", LevelWarning},
-	findingHandover:        {"handover", LevelNotice},
-	findingOriginals:       {"originals", LevelNotice},
-	findingClaimed:         {"claimed", LevelWarning},
-	findingLostMaster:      {"lost-master", LevelWarning},
-	findingHeld:            {"held", LevelWarning},
-	findingUnassigned:      {"unassigned", LevelWarning},
-	findingUnacknowledged:  {"unacknowledged", LevelWarning},
-	findingUnsigned:        {"unsigned", LevelWarning},
-	findingForged:          {"forged", LevelWarning},
-	findingClock:           {"clock", LevelWarning},
-	findingStranger:        {"stranger", LevelWarning},
-	findingStuckFailover:   {"stuck-failover", LevelWarning},
-	findingOpenPort:        {"open-port", LevelWarning},
-	findingClusterNode:     {"cluster-node", LevelNotice},
-	findingClusterStuck:    {"cluster-stuck", LevelWarning},
-	findingNoReplica:       {"no-replica", LevelWarning},
-	findingSlotsLost:       {"slots-lost", LevelWarning},
-	findingTakeoverAlways:  {"takeover-always", LevelWarning},
-	findingClusterAddress:  {"dead-address", LevelWarning},
-	findingClusterRoles:    {"roles", LevelNotice},
-	findingHostLoss:        {"host-loss", LevelWarning},
-	findingClusterUnknown:  {"cluster-unknown", LevelWarning},
-
-	findingReplicaDown:      {"replica-down", LevelWarning},
-	findingReplicaLinkDown:  {"replica-link-down", LevelWarning},
-	findingPeerDown:         {"peer-down", LevelWarning},
-	findingSyncAtRisk:       {"sync-at-risk", LevelWarning},
-	findingSyncNoSpare:      {"sync-no-spare", LevelWarning},
-	findingClusterDown:      {"cluster-down", LevelWarning},
-	findingMastersPiledUp:   {"masters-piled-up", LevelWarning},
-	findingOutOfMemory:      {"out-of-memory", LevelWarning},
-	findingMemoryNearlyFull: {"memory-nearly-full", LevelWarning},
-	findingNoMemoryLimit:    {"no-maxmemory", LevelNotice},
-	findingPersistence:      {"persistence", LevelWarning},
-
-	findingUnmatchedCandidate: {"unmatched-candidate", LevelWarning},
-	findingUnmatchedZone:      {"unmatched-zone", LevelNotice},
-	findingLoading:            {"master-loading", LevelWarning},
-	findingNeverReached:       {"never-reached", LevelWarning},
-	findingTLSMismatch:        {"tls-mismatch", LevelWarning},
-	findingTLSExpiry:          {"tls-expiry", LevelWarning},
-	findingUnmappedMaster:     {"unmapped-master", LevelWarning},
-	findingUnmappedReplica:    {"unmapped-replica", LevelWarning},
-	findingStalledDisk:        {"stalled-disk", LevelWarning},
-	findingProxyError:         {"proxy-error", LevelWarning},
-	findingProxyRefused:       {"proxy-refused", LevelWarning},
-	findingWritesPaused:       {"writes-paused", LevelWarning},
-
-	findingSyncBlocked:       {"sync-blocked", LevelWarning},
-	findingSyncActivating:    {"sync-activating", LevelWarning},
-	findingSyncMemberMissing: {"sync-member-missing", LevelWarning},
-	findingSyncSettings:      {"sync-settings-differ", LevelWarning},
-	findingSyncLoop:          {"sync-loop", LevelWarning},
-	findingSyncOldProxy:      {"sync-old-proxy", LevelWarning},
-
-	findingMasterNotPreferred: {"master-not-preferred", LevelNotice},
-	findingIneffectiveSetting: {"ineffective-setting", LevelNotice},
-	findingSlotsMoving:        {"slots-moving", LevelNotice},
-	findingLostWrites:         {"lost-writes", LevelWarning},
-}
 
 const (
 	findEvery   = 10 * time.Second // how often a master is looked at (G-7)
@@ -192,26 +22,14 @@ const (
 	reasonsTold = 8                // replicas whose reasons stand in one text
 )
 
-// finding is one that holds: of an instance, or of the master itself.
-type finding struct {
-	code findingCode
-	i    *instance
-	// cause states the fault. step is the repair, or "" if the diagnosis knows it from the code.
-	cause, step string
-	// server is the process that a finding of the master's instance is about, or "" for the group.
-	server string
-	// proxy is the address of the embedded proxy that the finding is about, if any.
-	proxy conf.Endpoint
+// subject names i in a finding. A nil i is this Sentinel.
+func (c *Core) subject(i *instance) diagnose.Subject {
+	if i == nil {
+		return diagnose.Subject{}
+	}
+	roles := [...]diagnose.Role{kindMaster: diagnose.RoleMaster, kindReplica: diagnose.RoleReplica, kindPeer: diagnose.RolePeer}
+	return diagnose.Subject{Role: roles[i.kind], Master: i.of.name, Name: i.name, Host: i.addr.Shown(c.announceHostnames), Port: i.addr.Port}
 }
-
-func (f *finding) advise(format string, args ...any) { f.step = fmt.Sprintf(format, args...) }
-
-func (f *finding) about(server string) *finding {
-	f.server = server
-	return f
-}
-
-func (f *finding) text() string { return advice.Sentences(f.cause, f.step) }
 
 // findings are what the log was told of a master: each once, and when it has been
 // over for a while, so that one that comes and goes is one.
@@ -225,7 +43,7 @@ type findings struct {
 }
 
 type toldFinding struct {
-	code  findingCode
+	code  diagnose.Code
 	about string        // the name of the instance
 	text  string        // as it was logged
 	since time.Duration // when it was first seen …
@@ -248,8 +66,8 @@ func (c *Core) stepFindings(m *master) {
 	for _, f := range c.findings(m) {
 		old := m.findings.find(f)
 		if old == nil {
-			m.findings.list = append(m.findings.list, toldFinding{f.code, f.i.name, f.text(), c.now.Mono, c.now.Mono})
-			c.logFinding(f.code, findingKinds[f.code].level, f.i.name+": "+f.text())
+			m.findings.list = append(m.findings.list, toldFinding{f.Code, f.Subject.Name, f.Text(), c.now.Mono, c.now.Mono})
+			c.logFinding(f.Code, logLevel(f.Code), f.Subject.Name+": "+f.Text())
 			continue
 		}
 		old.last = c.now.Mono
@@ -266,10 +84,10 @@ func (c *Core) stepFindings(m *master) {
 	m.findings.list = rest
 }
 
-func (l *findings) find(f finding) *toldFinding {
-	perSetting := f.code == findingUnmatchedCandidate || f.code == findingUnmatchedZone // a master can have several
+func (l *findings) find(f diagnose.Finding) *toldFinding {
+	perSetting := f.Code == diagnose.CodeUnmatchedCandidate || f.Code == diagnose.CodeUnmatchedZone // a master can have several
 	for k := range l.list {
-		if x := &l.list[k]; x.code == f.code && x.about == f.i.name && (!perSetting || x.text == f.text()) {
+		if x := &l.list[k]; x.code == f.Code && x.about == f.Subject.Name && (!perSetting || x.text == f.Text()) {
 			return x
 		}
 	}
@@ -279,29 +97,29 @@ func (l *findings) find(f finding) *toldFinding {
 // findings are those that hold of m now.
 //
 // Rule: G-9.
-func (c *Core) findings(m *master) (found []finding) {
-	add := appendTo(&found)
+func (c *Core) findings(m *master) (found diagnose.List) {
+	add := c.appendTo(&found)
 	c.findGroup(m, add)
 	c.findLostRedundancy(m, add)
 	c.findUnexpectedCounts(m, add)
 	c.findIneffectiveUnreachableAfter(m, add)
 	for _, p := range m.peers {
 		if silent := c.now.Mono - p.heardAt; p.sdown && silent >= staleAfter && p.counts() {
-			add(findingStalePeer, &p.instance, "unresponsive for %s but still counts toward the majority (%s, %d needed)", plural.Count(int(silent/time.Minute), "minute"), plural.Count(m.voters(), "voter"), quorum.Need(m.voters(), m.options.Quorum)).
-				advise("%s", c.stepForDown(&p.instance))
+			add(diagnose.CodeStalePeer, &p.instance, "unresponsive for %s but still counts toward the majority (%s, %d needed)", plural.Count(int(silent/time.Minute), "minute"), plural.Count(m.voters(), "voter"), quorum.Need(m.voters(), m.options.Quorum)).
+				Advise("%s", c.stepForDown(&p.instance))
 		}
 	}
 	for _, p := range m.peers {
 		if c.general.HelloAuth == conf.AuthWatch && !p.sdown && p.counts() && c.now.Mono-p.signedAt > 3*c.params.publishPeriod {
-			add(findingUnsigned, &p.instance, "unsigned hello from %s %s", shortID(p.runID), c.replicaName(p.addr))
+			add(diagnose.CodeUnsigned, &p.instance, "unsigned hello from %s %s", shortID(p.runID), c.replicaName(p.addr))
 		}
 	}
 	for _, r := range m.replicas {
 		if r.sdown && c.now.Mono-r.sdownSince >= staleAfter {
-			add(findingStaleReplica, &r.instance, "down for %s", plural.Count(int((c.now.Mono-r.sdownSince)/time.Minute), "minute")).advise("%s", c.stepForDown(&r.instance))
+			add(diagnose.CodeStaleReplica, &r.instance, "down for %s", plural.Count(int((c.now.Mono-r.sdownSince)/time.Minute), "minute")).Advise("%s", c.stepForDown(&r.instance))
 		}
 		if c.leavesAlone(r) && c.now.Mono < r.identity.claimedUntil {
-			add(findingClaimed, &r.instance, "monitored as a master by %s, so this Sentinel does not reconfigure it", plural.Count(len(r.identity.claims), "other Sentinel"))
+			add(diagnose.CodeClaimed, &r.instance, "monitored as a master by %s, so this Sentinel does not reconfigure it", plural.Count(len(r.identity.claims), "other Sentinel"))
 		}
 	}
 	c.findUnacknowledged(m, add)
@@ -319,29 +137,29 @@ func (c *Core) findings(m *master) (found []finding) {
 	c.findRefusedProxies(m, add)
 	c.findPausedWrites(m, add)
 	if why := c.heldBy(m); why != "" && m.odown {
-		add(findingHeld, &m.instance, "failover blocked: %s", why)
+		add(diagnose.CodeHeld, &m.instance, "failover blocked: %s", why)
 	}
 	if lasts := c.now.Mono - m.handingSince; m.handing > replication.NoFailover && lasts >= time.Second {
-		add(findingStuckFailover, &m.instance, "a FAILOVER command has been in progress on the master for %d s, and writes are paused", lasts/time.Second)
+		add(diagnose.CodeStuckFailover, &m.instance, "a FAILOVER command has been in progress on the master for %d s, and writes are paused", lasts/time.Second)
 	}
 	for _, x := range m.turnedAway {
 		switch {
 		case c.now.Mono-x.at >= 3*c.params.publishPeriod:
-		case x.code != findingClock:
+		case x.code != diagnose.CodeClock:
 			add(x.code, &m.instance, "%s", x.text)
 		case m.leadsFamily(): // all shards have the same peers
-			add(x.code, &m.instance, "%s", x.text).advise("Check that the clocks of both hosts are synchronized")
+			add(x.code, &m.instance, "%s", x.text).Advise("Check that the clocks of both hosts are synchronized")
 		}
 	}
 	loss := c.lossFinding(m)
 	if loss != "" {
-		add(findingLostMaster, &m.instance, "%s", loss)
+		add(diagnose.CodeLostMaster, &m.instance, "%s", loss)
 	}
 	m.eachTLSFailure(func(i *instance, cause string) {
-		add(findingTLSMismatch, i, "cannot connect: %s", cause).about(c.replicaName(i.addr))
+		add(diagnose.CodeTLSMismatch, i, "cannot connect: %s", cause).About(c.replicaName(i.addr))
 	})
 	if m.loading() { // its replicas cannot connect, which is not their fault
-		add(findingLoading, &m.instance, "%s", m.impairment())
+		add(diagnose.CodeLoading, &m.instance, "%s", m.impairment())
 	} else if !m.sdown && m.infoAt != never {
 		c.findData(m, add)
 	}
@@ -349,19 +167,18 @@ func (c *Core) findings(m *master) (found []finding) {
 	case m.shard != nil:
 		c.findShard(m, add)
 	case m.isNode():
-		add(findingClusterNode, &m.instance, "this is a Redis Cluster node: Sentinel tracks its role but does not fail it over").
-			advise("To monitor the whole cluster, use #gosentinel cluster <name> %s %d %d", syntax.RedisWord(m.addr.Shown(c.announceHostnames)), m.addr.Port, m.options.Quorum)
+		add(diagnose.CodeClusterNode, &m.instance, "this is a Redis Cluster node: Sentinel tracks its role but does not fail it over").
+			Advise("To monitor the whole cluster, use #gosentinel cluster <name> %s %d %d", syntax.RedisWord(m.addr.Shown(c.announceHostnames)), m.addr.Port, m.options.Quorum)
 	}
 	return found
 }
 
 // addFinding takes the cause of a finding. Its result is valid until the next call.
-type addFinding func(code findingCode, i *instance, format string, args ...any) *finding
+type addFinding func(code diagnose.Code, i *instance, format string, args ...any) *diagnose.Finding
 
-func appendTo(found *[]finding) addFinding {
-	return func(code findingCode, i *instance, format string, args ...any) *finding {
-		*found = append(*found, finding{code: code, i: i, cause: fmt.Sprintf(format, args...)})
-		return &(*found)[len(*found)-1]
+func (c *Core) appendTo(found *diagnose.List) addFinding {
+	return func(code diagnose.Code, i *instance, format string, args ...any) *diagnose.Finding {
+		return found.Add(code, c.subject(i), format, args...)
 	}
 }
 
@@ -372,7 +189,7 @@ func (c *Core) findGroup(m *master, add addFinding) {
 	neverReached := e != nil && e.NeverReplied
 	reportedElsewhere := neverReached && (e.Fault == FaultLocal || e.Fault == FaultTLS)
 	if neverReached && !reportedElsewhere {
-		add(findingNeverReached, &m.instance, "%s", e.Summary()).about(e.Address).advise("It has not replied since monitoring began: %s", e.Advice)
+		add(diagnose.CodeNeverReached, &m.instance, "%s", e.Summary()).About(e.Address).Advise("It has not replied since monitoring began: %s", e.Advice)
 	}
 	undiscovered := neverReached && len(m.peers) == 0
 	if !c.discovering(m) && !undiscovered {
@@ -383,10 +200,10 @@ func (c *Core) findGroup(m *master, add addFinding) {
 // findUnmatched reports candidate and zone settings that match no known server.
 func (c *Core) findUnmatched(m *master, add addFinding) {
 	for _, text := range c.unmatchedCandidates(m) {
-		add(findingUnmatchedCandidate, &m.instance, "%s", text)
+		add(diagnose.CodeUnmatchedCandidate, &m.instance, "%s", text)
 	}
 	for _, text := range c.unmatchedZones(m) {
-		add(findingUnmatchedZone, &m.instance, "%s", text)
+		add(diagnose.CodeUnmatchedZone, &m.instance, "%s", text)
 	}
 }
 
@@ -396,25 +213,25 @@ func (c *Core) findVoters(m *master, add addFinding) {
 	need := quorum.Need(voters, m.options.Quorum)
 	switch {
 	case m.options.Quorum > voters:
-		add(findingQuorumTooLarge, &m.instance, "quorum is %d with only %s, so ODOWN cannot be reached", m.options.Quorum, plural.Count(voters, "known Sentinel")).
-			advise("Lower the quorum or add Sentinels")
+		add(diagnose.CodeQuorumTooLarge, &m.instance, "quorum is %d with only %s, so ODOWN cannot be reached", m.options.Quorum, plural.Count(voters, "known Sentinel")).
+			Advise("Lower the quorum or add Sentinels")
 	case usable < need:
-		add(findingNoMajority, &m.instance, "%d of %s usable, %d needed: no failover is possible", usable, plural.Count(voters, "Sentinel"), need)
+		add(diagnose.CodeNoMajority, &m.instance, "%d of %s usable, %d needed: no failover is possible", usable, plural.Count(voters, "Sentinel"), need)
 	}
 	switch {
 	case voters == 1:
-		add(findingOneSentinel, &m.instance, "only 1 Sentinel monitors this master: no failover is possible while it is down")
+		add(diagnose.CodeOneSentinel, &m.instance, "only 1 Sentinel monitors this master: no failover is possible while it is down")
 	case voters == 2:
-		add(findingTwoSentinels, &m.instance, "only 2 Sentinels monitor this master: if one fails, the other cannot fail over").advise("Run 3")
+		add(diagnose.CodeTwoSentinels, &m.instance, "only 2 Sentinels monitor this master: if one fails, the other cannot fail over").Advise("Run 3")
 	case voters%2 == 0:
-		add(findingEvenSentinels, &m.instance, "%d Sentinels tolerate no more failures than %d", voters, voters-1).advise("Use an odd number")
+		add(diagnose.CodeEvenSentinels, &m.instance, "%d Sentinels tolerate no more failures than %d", voters, voters-1).Advise("Use an odd number")
 	}
 	if m.options.Quorum == 1 && voters > 2 {
-		add(findingQuorumOne, &m.instance, "quorum is 1: a single Sentinel that loses contact with the master can start an election")
+		add(diagnose.CodeQuorumOne, &m.instance, "quorum is 1: a single Sentinel that loses contact with the master can start an election")
 	}
 	if originals := m.originals(); originals > 0 {
 		if guards := m.options.Guards(); len(guards) > 0 {
-			add(findingOriginals, &m.instance, "Redis or Valkey Sentinel runs on %d of %d Sentinels and ignores %s", originals, voters, strings.Join(guards, ", "))
+			add(diagnose.CodeOriginals, &m.instance, "Redis or Valkey Sentinel runs on %d of %d Sentinels and ignores %s", originals, voters, strings.Join(guards, ", "))
 		}
 	}
 }
@@ -433,27 +250,27 @@ func (m *master) originals() (n int) {
 // is up.
 func (c *Core) findData(m *master, add addFinding) {
 	if r := c.successor(m); r != nil {
-		add(findingHandover, &m.instance, "the master reports that it replicates from %s, which reports the master role", r.name)
+		add(diagnose.CodeHandover, &m.instance, "the master reports that it replicates from %s, which reports the master role", r.name)
 	}
 	if m.rejectsWrites() {
-		add(findingFewGoodReplicas, &m.instance, "the master has no good replica for min-replicas-to-write and rejects writes")
+		add(diagnose.CodeFewGoodReplicas, &m.instance, "the master has no good replica for min-replicas-to-write and rejects writes")
 	}
 	if m.hasRejectedWrites() {
-		add(findingFewGoodReplicas, &m.instance, "%s", tooFewGoodReplicas)
+		add(diagnose.CodeFewGoodReplicas, &m.instance, "%s", tooFewGoodReplicas)
 	}
 	if len(m.replicas) == 0 || m.role != replication.Master || m.isNode() {
 		return
 	}
 	if !m.info.MinReplicas && !m.wantsSync() {
-		add(findingNoMinReplicas, &m.instance, "min-replicas-to-write is off: an isolated master accepts writes for the whole network partition, and a failover loses them")
+		add(diagnose.CodeNoMinReplicas, &m.instance, "min-replicas-to-write is off: an isolated master accepts writes for the whole network partition, and a failover loses them")
 	}
 	for _, r := range m.replicas {
 		if r.holdsOtherDataSet() {
-			add(findingForeignData, &r.instance, "the replica holds a different data set from the master")
+			add(diagnose.CodeForeignData, &r.instance, "the replica holds a different data set from the master")
 		}
 	}
 	if !c.someEligible(m) {
-		add(findingNoCandidate, &m.instance, "no replica can be promoted: %s", c.rejections(m))
+		add(diagnose.CodeNoCandidate, &m.instance, "no replica can be promoted: %s", c.rejections(m))
 	}
 }
 
@@ -493,7 +310,7 @@ func (c *Core) showFindings(in Request) {
 	}
 	l := c.printer()
 	for _, f := range c.processFindings() {
-		if f.i == nil || len(in.Args) < 3 || string(in.Args[2]) == f.i.of.name {
+		if f.Subject.Role == diagnose.RoleSelf || len(in.Args) < 3 || string(in.Args[2]) == f.Subject.Master {
 			l.finding(f, 0)
 		}
 	}
@@ -510,14 +327,14 @@ func (c *Core) showFindings(in Request) {
 }
 
 // finding is a row of SENTINEL FINDINGS.
-func (t printer) finding(f finding, since time.Duration) {
+func (t printer) finding(f diagnose.Finding, since time.Duration) {
 	public := t.c.publicFinding(f)
 	instance := ""
 	switch {
-	case f.proxy.Port != 0:
-		instance = "proxy " + public.Address + " " + f.proxy.Host + " " + itoa(f.proxy.Port)
+	case f.ProxyPort != 0:
+		instance = "proxy " + public.Address + " " + f.ProxyHost + " " + itoa(f.ProxyPort)
 	case public.Address != "":
-		instance = f.i.describe(t.c)
+		instance = t.c.describeSubject(f.Subject)
 	}
 	t.startRow()
 	t.str("code", public.Code)
@@ -531,15 +348,31 @@ func (t printer) finding(f finding, since time.Duration) {
 	t.endRow()
 }
 
+// describeSubject formats a replica or a peer as instance.describe does.
+func (c *Core) describeSubject(s diagnose.Subject) string {
+	k, m := kindReplica, c.byName[s.Master]
+	if s.Role == diagnose.RolePeer {
+		k = kindPeer
+	}
+	return fmt.Sprintf("%s %s %s %d @ %s %s %d", k, s.Name, s.Host, s.Port, m.name, m.addr.Shown(c.announceHostnames), m.addr.Port)
+}
+
+func logLevel(code diagnose.Code) Level {
+	if code.IsWarning() {
+		return LevelWarning
+	}
+	return LevelNotice
+}
+
 // turnedAway is the latest hello of its kind that was dropped or showed a wrong clock.
 type turnedAway struct {
-	code findingCode
+	code diagnose.Code
 	text string
 	at   time.Duration
 }
 
 // turnAway remembers, for the findings of its master, such a hello.
-func (c *Core) turnAway(name string, code findingCode, format string, args ...any) {
+func (c *Core) turnAway(name string, code diagnose.Code, format string, args ...any) {
 	m := c.byName[name]
 	if m == nil {
 		return

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"gosentinel/internal/rules/advice"
+	"gosentinel/sentinel/internal/diagnose"
 )
 
 // Certificate is the input that gives the validity of the Sentinel's TLS certificate, in Unix
@@ -39,8 +40,8 @@ func (c *Core) findExpiringCertificate(i *instance, valid Certificate, add addFi
 	if c.hasExpired(valid) {
 		verb = "expired"
 	}
-	add(findingTLSExpiry, i, "the TLS certificate %s on %s, and new connections fail from then on", verb, time.UnixMilli(valid.NotAfter).UTC().Format("2006-01-02 at 15:04 UTC")).
-		advise("%s", c.howToRenew())
+	add(diagnose.CodeTLSExpiry, i, "the TLS certificate %s on %s, and new connections fail from then on", verb, time.UnixMilli(valid.NotAfter).UTC().Format("2006-01-02 at 15:04 UTC")).
+		Advise("%s", c.howToRenew())
 }
 
 func (c *Core) howToRenew() string {

@@ -8,6 +8,7 @@ import (
 
 	"gosentinel/internal/base/plural"
 	"gosentinel/internal/rules/advice"
+	"gosentinel/sentinel/internal/diagnose"
 )
 
 // A group may have hundreds of standalone proxies, one on each application host. One that cannot log
@@ -139,10 +140,10 @@ func (c *Core) findRefusedProxies(m *master, add addFinding) {
 		step = "Copy the current clients/" + file + " to each such application host, and install it there with gosentinel install-proxy"
 	}
 	if byServers != nil {
-		add(findingProxyRefused, &m.instance, "the master refuses the proxy on %s: %s", hostList(byServers), c.proxyRefusal(m)).advise("%s", step)
+		add(diagnose.CodeProxyRefused, &m.instance, "the master refuses the proxy on %s: %s", hostList(byServers), c.proxyRefusal(m)).Advise("%s", step)
 	}
 	if bySentinel != nil {
-		add(findingProxyRefused, &m.instance, "the Sentinel rejects the password of the proxy on %s", hostList(bySentinel)).advise("%s", step)
+		add(diagnose.CodeProxyRefused, &m.instance, "the Sentinel rejects the password of the proxy on %s", hostList(bySentinel)).Advise("%s", step)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/internal/diagnose"
 )
 
 type fleetRig struct {
@@ -34,11 +35,11 @@ func (r fleetRig) refuse(host string) {
 
 func (r fleetRig) reject(host string) { r.step(ProxyRejected{Name: "mm", Host: host}) }
 
-func causesOf(c *Core, m *master, code findingCode) string {
+func causesOf(c *Core, m *master, code diagnose.Code) string {
 	var causes []string
 	for _, f := range c.findings(m) {
-		if f.code == code {
-			causes = append(causes, f.cause)
+		if f.Code == code {
+			causes = append(causes, f.Cause)
 		}
 	}
 	return strings.Join(causes, "\n")
@@ -53,18 +54,18 @@ func TestRefusedProxiesAreAnOutageOnlyWithoutOthers(t *testing.T) {
 			embedded := func(millis string) { r.sendLease("gosentinel-proxy,id:e,embedded:yes", "embedded", millis, "mm") }
 			embedded("0")
 			fail(r, "10.5.0.1")
-			require.Contains(t, causesOf(r.c, r.m, findingProxyRefused), "the proxy on host 10.5.0.1")
+			require.Contains(t, causesOf(r.c, r.m, diagnose.CodeProxyRefused), "the proxy on host 10.5.0.1")
 			require.False(t, hasOutage(), "one host")
 			require.False(t, r.c.allProxiesRefuse(r.m))
 
 			for k := 2; k <= 300; k++ {
 				fail(r, fmt.Sprint("10.5.0.", k))
 			}
-			require.Regexp(t, `on 300 hosts \(10.5.0.1, .{40,50} and 295 more\)`, causesOf(r.c, r.m, findingProxyRefused))
+			require.Regexp(t, `on 300 hosts \(10.5.0.1, .{40,50} and 295 more\)`, causesOf(r.c, r.m, diagnose.CodeProxyRefused))
 			require.False(t, hasOutage(), "an idle embedded proxy still accepts writes")
 
 			r.wait(rejectionAge)
-			require.Empty(t, causesOf(r.c, r.m, findingProxyRefused))
+			require.Empty(t, causesOf(r.c, r.m, diagnose.CodeProxyRefused))
 			fail(r, "10.5.0.1")
 			require.True(t, hasOutage(), "the only proxy")
 			fail(r, "10.5.0.2")
@@ -88,7 +89,7 @@ func TestARefusalEndsWhenTheProxyNoLongerRepeatsIt(t *testing.T) {
 func TestRejectedLoginsAreBoundedAndStopNothing(t *testing.T) {
 	r := newFleet(t)
 	r.step(ProxyRejected{Name: "other", Host: "10.5.0.1"})
-	require.Empty(t, causesOf(r.c, r.m, findingProxyRefused))
+	require.Empty(t, causesOf(r.c, r.m, diagnose.CodeProxyRefused))
 	for k := range maxHolders + 1 {
 		r.reject(fmt.Sprint("host", k))
 	}
@@ -121,7 +122,7 @@ func TestOnlyALastingPauseIsAFinding(t *testing.T) {
 				}
 				w.put(Answer{Tag: p.tag, Value: resp.Value{Kind: resp.Simple, Str: "PONG"}})
 			}
-			wasReported = wasReported || causesOf(w.c, m, findingWritesPaused) != ""
+			wasReported = wasReported || causesOf(w.c, m, diagnose.CodeWritesPaused) != ""
 		}
 		return wasReported
 	}

@@ -7,6 +7,7 @@ import (
 
 	"gosentinel/internal/rules/advice"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/diagnose"
 )
 
 // Finding is a row of SENTINEL FINDINGS. The command line, the dashboard and the metrics all show these.
@@ -39,9 +40,9 @@ const (
 // IsProblem reports whether the finding makes a deployment unhealthy: whether it fails status and raises an alert.
 func (f Finding) IsProblem() bool {
 	switch f.Code {
-	case findingKinds[findingTwoSentinels].name, findingKinds[findingTakeoverAlways].name, findingKinds[findingOpenPort].name:
+	case diagnose.CodeTwoSentinels.String(), diagnose.CodeTakeoverAlways.String(), diagnose.CodeOpenPort.String():
 		return false // the operator has chosen this
-	case findingKinds[findingLostMaster].name:
+	case diagnose.CodeLostMaster.String():
 		return false // a past event, which an intended restore also causes and no repair clears
 	}
 	return f.Level == FindingWarning
@@ -66,30 +67,29 @@ func (p Problems) Has(code string) bool {
 	return slices.ContainsFunc(p, func(f Finding) bool { return f.Code == code })
 }
 
-func (c *Core) publicFinding(f finding) Finding {
-	kind := findingKinds[f.code]
-	public := Finding{Code: kind.name, Level: FindingInfo, Text: f.text(), Step: f.step}
-	if kind.level == LevelWarning {
+func (c *Core) publicFinding(f diagnose.Finding) Finding {
+	public := Finding{Code: f.Code.String(), Level: FindingInfo, Text: f.Text(), Step: f.Step}
+	if f.Code.IsWarning() {
 		public.Level = FindingWarning
 	}
-	if f.i == nil {
+	if f.Subject.Role == diagnose.RoleSelf {
 		if len(c.masters) > 0 {
 			public.Server = c.ownName(c.masters[0])
 		}
 		return public
 	}
-	public.Master = f.i.of.name
+	public.Master = f.Subject.Master
 	switch {
-	case f.proxy.Port != 0:
-		public.Address = replication.Join(f.proxy.Host, f.proxy.Port)
-	case f.i.kind != kindMaster:
-		public.Address = c.replicaName(f.i.addr)
+	case f.ProxyPort != 0:
+		public.Address = replication.Join(f.ProxyHost, f.ProxyPort)
+	case f.Subject.Role != diagnose.RoleMaster:
+		public.Address = f.Subject.Address()
 	}
-	public.Server = cmp.Or(public.Address, f.server)
+	public.Server = cmp.Or(public.Address, f.Server)
 	return public
 }
 
-func (c *Core) problems(found []finding) Problems {
+func (c *Core) problems(found diagnose.List) Problems {
 	public := make([]Finding, len(found))
 	for k, f := range found {
 		public[k] = c.publicFinding(f)
@@ -98,22 +98,22 @@ func (c *Core) problems(found []finding) Problems {
 }
 
 // ownFindings are about this Sentinel, and affect each of its masters.
-func (c *Core) ownFindings() (found []finding) {
-	add := appendTo(&found)
+func (c *Core) ownFindings() (found diagnose.List) {
+	add := c.appendTo(&found)
 	if c.diskProblem() != "" {
-		add(findingNotSaved, nil, notSavedFormat, c.diskProblem())
+		add(diagnose.CodeNotSaved, nil, notSavedFormat, c.diskProblem())
 	}
 	if c.signsHellos() && c.acceptsAnonymous() {
-		add(findingOpenPort, nil, "this Sentinel accepts commands without a password, so the hello secret does not protect it").advise("Require authentication")
+		add(diagnose.CodeOpenPort, nil, "this Sentinel accepts commands without a password, so the hello secret does not protect it").Advise("Require authentication")
 	}
 	c.findExpiringCertificate(nil, c.certificate, add)
 	return found
 }
 
 // processFindings are the findings that belong to no master.
-func (c *Core) processFindings() []finding {
+func (c *Core) processFindings() diagnose.List {
 	found := c.ownFindings()
-	add := appendTo(&found)
+	add := c.appendTo(&found)
 	for _, rc := range c.clusters {
 		c.findUnknown(rc, add)
 	}
@@ -123,10 +123,10 @@ func (c *Core) processFindings() []finding {
 // logFinding omits the findings that ordinary restarts and failovers cause. The log has events for those.
 //
 // Rule: G-7.
-func (c *Core) logFinding(code findingCode, level Level, text string) {
+func (c *Core) logFinding(code diagnose.Code, level Level, text string) {
 	switch code {
-	case findingReplicaDown, findingReplicaLinkDown, findingPeerDown, findingSyncAtRisk, findingSyncNoSpare, findingClusterDown, findingSlotsMoving:
+	case diagnose.CodeReplicaDown, diagnose.CodeReplicaLinkDown, diagnose.CodePeerDown, diagnose.CodeSyncAtRisk, diagnose.CodeSyncNoSpare, diagnose.CodeClusterDown, diagnose.CodeSlotsMoving:
 		return
 	}
-	c.logLine(level, "Finding "+findingKinds[code].name+" "+text)
+	c.logLine(level, "Finding "+code.String()+" "+text)
 }

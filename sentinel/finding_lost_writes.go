@@ -10,6 +10,7 @@ import (
 	"gosentinel/internal/rules/lostwrites"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/diagnose"
 )
 
 // This file reports a promotion or a restart that may have lost more than the usual replication lag.
@@ -267,5 +268,5 @@ func (c *Core) findLostWrites(m *master, add addFinding) {
 	if stillHasWrites {
 		server, firstStep = record.CopyFrom, "Copy the data files of the former master "+record.CopyFrom+" before it starts, because a full sync replaces them. "
 	}
-	add(findingLostWrites, &m.instance, "%s", record.Text).about(server).advise("%sWhen you have checked the data, run %s", firstStep, advice.Gosentinel("ack", m.name))
+	add(diagnose.CodeLostWrites, &m.instance, "%s", record.Text).About(server).Advise("%sWhen you have checked the data, run %s", firstStep, advice.Gosentinel("ack", m.name))
 }

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"slices"
 
-	"gosentinel/conf"
 	"gosentinel/internal/rules/service"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/diagnose"
 )
 
 // ProxyService is the input that says whether an embedded proxy serves its clients. It only causes a
@@ -85,13 +85,13 @@ func (c *Core) findFailingProxies(i *instance, host string, proxies []ProxyServi
 		if !c.failsFor(i.of, p) {
 			continue
 		}
-		f := add(findingProxyError, i, "the proxy %s does not serve its clients: %s", p.ID, p.Cause)
-		f.step = cmp.Or(p.Step, c.advised(i.of).ProxyLog(host))
+		f := add(diagnose.CodeProxyError, i, "the proxy %s does not serve its clients: %s", p.ID, p.Cause)
+		f.Step = cmp.Or(p.Step, c.advised(i.of).ProxyLog(host))
 		if p.Step == "" && p.IsLocal {
-			f.step = c.advised(i.of).RestartProxy(host)
+			f.Step = c.advised(i.of).RestartProxy(host)
 		}
 		if host != "" {
-			f.proxy = conf.Endpoint{Host: host, Port: p.Port}
+			f.ProxyHost, f.ProxyPort = host, p.Port
 		}
 	}
 }

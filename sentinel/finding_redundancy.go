@@ -5,6 +5,7 @@ import (
 
 	"gosentinel/internal/rules/advice"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/diagnose"
 )
 
 // Lost redundancy is measured against the servers and Sentinels that the group is known to have, not
@@ -16,14 +17,14 @@ func (c *Core) findLostRedundancy(m *master, add addFinding) {
 	for _, r := range m.replicas {
 		switch {
 		case r.sdown:
-			add(findingReplicaDown, &r.instance, "replica %s is down", r.name).advise("%s", c.stepForDown(&r.instance))
+			add(diagnose.CodeReplicaDown, &r.instance, "replica %s is down", r.name).Advise("%s", c.stepForDown(&r.instance))
 		case c.hasBrokenLink(r):
-			add(findingReplicaLinkDown, &r.instance, "replica %s is not replicating", r.name).advise("Its log has the cause, such as a full disk, a rejected login or a network error")
+			add(diagnose.CodeReplicaLinkDown, &r.instance, "replica %s is not replicating", r.name).Advise("Its log has the cause, such as a full disk, a rejected login or a network error")
 		}
 	}
 	for _, p := range m.peers {
 		if p.sdown && p.counts() {
-			add(findingPeerDown, &p.instance, "Sentinel %s is down and cannot vote", c.replicaName(p.addr)).advise("%s", c.stepForDown(&p.instance))
+			add(diagnose.CodePeerDown, &p.instance, "Sentinel %s is down and cannot vote", c.replicaName(p.addr)).Advise("%s", c.stepForDown(&p.instance))
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/rules/advice"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/diagnose"
 )
 
 // Each finding holds as long as its cause.
@@ -22,7 +23,7 @@ func TestFindings(t *testing.T) {
 	m.info.MinReplicas, m.info.GoodReplicas = true, 1
 	codes := func() (codes []string) {
 		for _, f := range r.c.findings(m) {
-			codes = append(codes, findingKinds[f.code].name)
+			codes = append(codes, f.Code.String())
 		}
 		return codes
 	}
@@ -142,9 +143,9 @@ func TestPromotableReplicaNeedsAnExternalAddress(t *testing.T) {
 		replica.infoAt, replica.info.Priority = r.c.now.Mono, 100*k
 	}
 	var unmapped []*instance
-	r.c.findUnmappedServers(m, func(_ findingCode, i *instance, _ string, _ ...any) *finding {
+	r.c.findUnmappedServers(m, func(_ diagnose.Code, i *instance, _ string, _ ...any) *diagnose.Finding {
 		unmapped = append(unmapped, i)
-		return &finding{}
+		return &diagnose.Finding{}
 	})
 	require.Equal(t, []*instance{&m.replicas[1].instance}, unmapped)
 }

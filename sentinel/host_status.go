@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/wire/escape"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/diagnose"
 )
 
 // This file shares with the peers what only a Sentinel itself can see, so that every Sentinel reports the
@@ -150,7 +151,7 @@ func (c *Core) findHostProblems(m *master, add addFinding) {
 			return // processFindings has this Sentinel's own
 		}
 		if status.NotSaved != "" {
-			add(findingNotSaved, i, notSavedFormat, status.NotSaved)
+			add(diagnose.CodeNotSaved, i, notSavedFormat, status.NotSaved)
 		}
 		c.findExpiringCertificate(i, status.Certificate, add)
 	})

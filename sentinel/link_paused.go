@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"gosentinel/sentinel/internal/diagnose"
 )
 
 // CLIENT PAUSE WRITE blocks PUBLISH, and with it every later command on that connection: PING, INFO
@@ -168,6 +170,6 @@ func (c *Core) findPausedWrites(m *master, add addFinding) {
 		return
 	}
 	addr := c.replicaName(m.addr)
-	add(findingWritesPaused, &m.instance, "master %s has blocked writes for more than %s, as during CLIENT PAUSE", addr, Lasting(forgottenPause)).
-		about(addr).advise("If the pause is no longer needed, send CLIENT UNPAUSE to that server")
+	add(diagnose.CodeWritesPaused, &m.instance, "master %s has blocked writes for more than %s, as during CLIENT PAUSE", addr, Lasting(forgottenPause)).
+		About(addr).Advise("If the pause is no longer needed, send CLIENT UNPAUSE to that server")
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gosentinel/internal/rules/reach"
+	"gosentinel/sentinel/internal/diagnose"
 )
 
 // This file collects the evidence for unreachable-after, from which package reach decides.
@@ -238,10 +239,10 @@ func (c *Core) findIneffectiveUnreachableAfter(m *master, add addFinding) {
 	switch {
 	case m.unreachableAfter == 0:
 	case c.lacksAcks:
-		add(findingIneffectiveSetting, &m.instance, noEffect+"this system does not report TCP acknowledgements as Linux does")
+		add(diagnose.CodeIneffectiveSetting, &m.instance, noEffect+"this system does not report TCP acknowledgements as Linux does")
 	case m.unreachableAfter >= m.downAfter:
-		add(findingIneffectiveSetting, &m.instance, noEffect+"it is not shorter than down-after-milliseconds")
+		add(diagnose.CodeIneffectiveSetting, &m.instance, noEffect+"it is not shorter than down-after-milliseconds")
 	case len(m.replicas) > 0 && len(m.replicas) <= m.replicasForWrites():
-		add(findingIneffectiveSetting, &m.instance, noEffect+"a new master would lack a replica for sync-replicas or min-replicas-to-write")
+		add(diagnose.CodeIneffectiveSetting, &m.instance, noEffect+"a new master would lack a replica for sync-replicas or min-replicas-to-write")
 	}
 }

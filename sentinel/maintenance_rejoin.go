@@ -9,6 +9,7 @@ import (
 	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/diagnose"
 )
 
 // A supervised server restarts without a role, and only the Sentinels can give it one. This file
@@ -214,18 +215,18 @@ func (c *Core) findUnassigned(m *master, add addFinding) {
 			obstacle, step = "the other Sentinels refuse their votes, as they do during an unfinished import", "Run "+advice.Gosentinel("status")+" on another host for their reason"
 		}
 		name := c.replicaName(m.addr)
-		add(findingUnassigned, &m.instance, "master %s has restarted, and gets no role during maintenance: %s", name, obstacle).
-			about(name).advise("%s", step)
+		add(diagnose.CodeUnassigned, &m.instance, "master %s has restarted, and gets no role during maintenance: %s", name, obstacle).
+			About(name).Advise("%s", step)
 	}
 	for _, r := range m.replicas {
 		switch {
 		case !c.hasBrokenLink(r), !r.restartedUnassigned(), m.hasDataOf(r):
 		case m.copies.wasImporting:
-			add(findingUnassigned, &r.instance, "replica %s has restarted, and gets no role during maintenance: an import or a restore has not finished", r.name).
-				advise(repeatImport)
+			add(diagnose.CodeUnassigned, &r.instance, "replica %s has restarted, and gets no role during maintenance: an import or a restore has not finished", r.name).
+				Advise(repeatImport)
 		default:
-			add(findingUnassigned, &r.instance, "replica %s has restarted, and gets no role during maintenance: the master may have restarted too, and may lack its data", r.name).
-				advise("Back up that replica if you need its data. To replace it with the master's, run %s", end)
+			add(diagnose.CodeUnassigned, &r.instance, "replica %s has restarted, and gets no role during maintenance: the master may have restarted too, and may lack its data", r.name).
+				Advise("Back up that replica if you need its data. To replace it with the master's, run %s", end)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/diagnose"
 )
 
 // Overview is one master at one moment, in figures: what lists, metrics and
@@ -210,9 +211,9 @@ func (c *Core) overview(m *master) Overview {
 	service := c.service(m, o.Ready)
 	o.SpareHosts = service.SpareHosts
 	causes := o
-	if o.Problems.Has(findingKinds[findingHostLoss].name) && m.shard.of.hasDownReplica() {
+	if o.Problems.Has(diagnose.CodeHostLoss.String()) && m.shard.of.hasDownReplica() {
 		// That replica's shard reports the cause. Only the CLI, which sees all shards, can attach host-loss to it.
-		causes.Problems = ProblemsOf(slices.DeleteFunc(slices.Clone(o.Problems), func(f Finding) bool { return f.Code == findingKinds[findingHostLoss].name }))
+		causes.Problems = ProblemsOf(slices.DeleteFunc(slices.Clone(o.Problems), func(f Finding) bool { return f.Code == diagnose.CodeHostLoss.String() }))
 	}
 	o.Diagnosis = causes.Diagnose(&Explanation{Service: service, Group: m.familyName(), Deployment: c.advised(m).Deployment, ConnectionErrors: c.connectionErrors(m)})
 	return o
@@ -290,7 +291,7 @@ func (c *Core) Detail(name string) (Detail, bool) {
 		d.SentinelList = append(d.SentinelList, c.peerDetail(p))
 	}
 	for _, f := range c.findings(m) {
-		d.Findings = append(d.Findings, findingKinds[f.code].name+": "+f.text())
+		d.Findings = append(d.Findings, f.Code.String()+": "+f.Text())
 		d.FindingList = append(d.FindingList, c.publicFinding(f))
 	}
 	return d, true

@@ -7,6 +7,7 @@ import (
 
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/diagnose"
 )
 
 // MAINTENANCE, FORGET and ACK are forwarded to every peer. A peer can refuse them
@@ -291,7 +292,7 @@ func (c *Core) findUnacknowledged(m *master, add addFinding) {
 			}
 		}
 		if len(missing) > 0 {
-			add(findingUnacknowledged, &p.instance, "%s", strings.Join(missing, ". "))
+			add(diagnose.CodeUnacknowledged, &p.instance, "%s", strings.Join(missing, ". "))
 		}
 	}
 }

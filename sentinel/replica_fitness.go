@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/internal/rules/health"
 	"gosentinel/internal/rules/membership"
+	"gosentinel/sentinel/internal/diagnose"
 )
 
 // This file has the evidence on whether a replica can replace its master without a loss, in every mode.
@@ -87,7 +88,7 @@ func (c *Core) cannotWriteFiles(r *replica) bool {
 	}
 	// A server that has just restarted on a full disk has not failed a write yet.
 	return slices.ContainsFunc(r.of.conditions, func(condition serverCondition) bool {
-		isAboutDisk := condition.code == findingDiskFull || condition.code == findingRewriteNeeded
+		isAboutDisk := condition.code == diagnose.CodeDiskFull || condition.code == diagnose.CodeRewriteNeeded
 		return isAboutDisk && condition.addr.Same(r.addr) && c.conditionHolds(r.of, condition)
 	})
 }

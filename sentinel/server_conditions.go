@@ -8,6 +8,7 @@ import (
 
 	"gosentinel/internal/rules/membership"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/diagnose"
 )
 
 // This file turns the conditions that supervisors send with SENTINEL REGISTER into findings.
@@ -25,7 +26,7 @@ const (
 // instances, and a server that has never started has none.
 type serverCondition struct {
 	addr       replication.Addr
-	code       findingCode
+	code       diagnose.Code
 	text, step string // text ends with step
 	reportedAt time.Duration
 	monitored  bool // the server had an instance at that time
@@ -61,7 +62,7 @@ func (c *Core) recordConditions(m *master, addr replication.Addr, runID string, 
 	}
 	m.conditions = slices.DeleteFunc(m.conditions, func(old serverCondition) bool {
 		// A server in a crash loop registers while it loads, which does not show that it can start.
-		withdrawn := old.addr.Same(addr) && old.code != findingStartFailed
+		withdrawn := old.addr.Same(addr) && old.code != diagnose.CodeStartFailed
 		return withdrawn || !c.conditionHolds(m, old)
 	})
 	server := m.instanceAt(addr)
@@ -82,12 +83,12 @@ func (c *Core) recordConditions(m *master, addr replication.Addr, runID string, 
 	if !monitored && c.isUndeclared(m.options.Servers, addr) {
 		return
 	}
-	for _, code := range []findingCode{findingDiskFull, findingStartFailed, findingReloadRejected, findingBackupOverdue, findingRewriteNeeded} {
-		text := texts[findingKinds[code].name]
+	for _, code := range []diagnose.Code{diagnose.CodeDiskFull, diagnose.CodeStartFailed, diagnose.CodeReloadRejected, diagnose.CodeBackupOverdue, diagnose.CodeRewriteNeeded} {
+		text := texts[code.String()]
 		if text == "" {
 			continue
 		}
-		condition := serverCondition{addr: addr, code: code, text: text, step: texts[findingKinds[code].name+membership.StepSuffix], reportedAt: c.now.Mono, monitored: monitored}
+		condition := serverCondition{addr: addr, code: code, text: text, step: texts[code.String()+membership.StepSuffix], reportedAt: c.now.Mono, monitored: monitored}
 		m.conditions = slices.DeleteFunc(m.conditions, func(old serverCondition) bool {
 			return old.addr.Same(addr) && old.code == condition.code
 		})
@@ -105,7 +106,7 @@ func (c *Core) conditionHolds(m *master, condition serverCondition) bool {
 	if i == nil {
 		return !condition.monitored // a server that was removed from the group needs no repair
 	}
-	if condition.code != findingStartFailed {
+	if condition.code != diagnose.CodeStartFailed {
 		return true
 	}
 	hasStarted := i.reportedOnThisConnection() && !i.info.Loading
@@ -128,14 +129,14 @@ func (c *Core) findConditions(m *master, add addFinding) {
 			i = &m.instance
 		}
 		address, cause := c.replicaName(condition.addr), Finding{Text: condition.text, Step: condition.step}.Cause()
-		add(condition.code, i, "server %s %s", address, cause).about(address).advise("%s", condition.step)
+		add(condition.code, i, "server %s %s", address, cause).About(address).Advise("%s", condition.step)
 	}
 }
 
 // startFailures lists the servers that their supervisors cannot start.
 func (e explainer) startFailures() (reasons []Reason) {
 	for _, condition := range e.c.currentConditions(e.m) {
-		if condition.code != findingStartFailed {
+		if condition.code != diagnose.CodeStartFailed {
 			continue
 		}
 		address := e.c.replicaName(condition.addr)

@@ -7,6 +7,7 @@ import (
 	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/rules/health"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/diagnose"
 )
 
 // ProblemCode says what is wrong with a server that responds.
@@ -152,13 +153,8 @@ func (c *Core) replicationProblems(m *master) (problems []ServerProblem) {
 }
 
 // findingCode returns the finding of the same name. Lag and an import have none, because they occur in normal operation.
-func (p ServerProblem) findingCode() (findingCode, bool) {
-	for code, kind := range &findingKinds {
-		if kind.name == string(p.Code) {
-			return findingCode(code), true
-		}
-	}
-	return 0, false
+func (p ServerProblem) findingCode() (diagnose.Code, bool) {
+	return diagnose.CodeNamed(string(p.Code))
 }
 
 // Finding returns p as a finding of a master, and whether it counts as one.
@@ -178,18 +174,18 @@ func (c *Core) findServerProblems(m *master, add addFinding) {
 		about, cause, step := &m.instance, problem.Text, ""
 		if r := m.replicaNamed(problem.Address); r != nil {
 			about = &r.instance
-			if code == findingSyncLoop {
+			if code == diagnose.CodeSyncLoop {
 				cause, step = r.resyncs.Problem(r.infoText, m.infoText, c.advised(m).HowToChange())
 			}
 		}
-		add(code, about, "%s %s", problem.Address, cause).about(problem.Address).advise("%s", step)
+		add(code, about, "%s %s", problem.Address, cause).About(problem.Address).Advise("%s", step)
 	}
 	memory := m.currentInstance().resources()
 	if memory != nil && memory.IsNearlyFull() && !memory.IsFull() {
-		add(findingMemoryNearlyFull, &m.instance, "the master uses over 90%% of maxmemory and cannot evict keys").advise("%s", c.advised(m).RaiseMemory())
+		add(diagnose.CodeMemoryNearlyFull, &m.instance, "the master uses over 90%% of maxmemory and cannot evict keys").Advise("%s", c.advised(m).RaiseMemory())
 	}
 	if memory != nil && memory.MaxMemoryBytes == 0 && c.advised(m).Deployment == advice.Init {
-		add(findingNoMemoryLimit, &m.instance, "the master has no maxmemory, so its data can grow until the kernel kills the servers").advise("%s", c.advised(m).LimitMemory())
+		add(diagnose.CodeNoMemoryLimit, &m.instance, "the master has no maxmemory, so its data can grow until the kernel kills the servers").Advise("%s", c.advised(m).LimitMemory())
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/rules/membership"
+	"gosentinel/sentinel/internal/diagnose"
 )
 
 // This file finds the servers that `apply` has left out. No decision depends on it, because a
@@ -59,8 +60,8 @@ func (c *Core) findOutdatedServers(m *master, add addFinding) {
 			current = max(current, report.relayed)
 		}
 		if c.hasRevision(i) && report.own < current {
-			add(findingConfigOutdated, i, "server %s has revision %d of the configuration while another has %d, so its users and settings may be outdated", c.replicaName(i.addr), report.own, current).
-				about(c.replicaName(i.addr)).advise("Run %s without --skip. If that host was removed from the group, first run init with --add and then --remove for it", advice.Gosentinel("apply", m.familyName()))
+			add(diagnose.CodeConfigOutdated, i, "server %s has revision %d of the configuration while another has %d, so its users and settings may be outdated", c.replicaName(i.addr), report.own, current).
+				About(c.replicaName(i.addr)).Advise("Run %s without --skip. If that host was removed from the group, first run init with --add and then --remove for it", advice.Gosentinel("apply", m.familyName()))
 		}
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
+	"gosentinel/sentinel/internal/diagnose"
 )
 
 // Rule: G-85, G-87, G-9.
@@ -23,8 +24,8 @@ func TestSettingsMatchByNameOrIP(t *testing.T) {
 	unmatched := func() (texts []string) {
 		m.eachInstance(func(i *instance) { i.infoAt = r.c.now.Mono })
 		for _, f := range r.c.findings(m) {
-			if f.code == findingUnmatchedCandidate || f.code == findingUnmatchedZone {
-				texts = append(texts, f.text())
+			if f.Code == diagnose.CodeUnmatchedCandidate || f.Code == diagnose.CodeUnmatchedZone {
+				texts = append(texts, f.Text())
 			}
 		}
 		return texts
@@ -50,7 +51,7 @@ func TestSettingsMatchByNameOrIP(t *testing.T) {
 	r.wait(findEvery)
 	logged := 0
 	for _, f := range m.findings.list {
-		if f.code == findingUnmatchedCandidate {
+		if f.code == diagnose.CodeUnmatchedCandidate {
 			logged++
 		}
 	}

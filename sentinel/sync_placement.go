@@ -6,6 +6,7 @@ import (
 	"gosentinel/internal/rules/failback"
 	"gosentinel/internal/rules/membership"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/diagnose"
 )
 
 // A failover can promote a server that the operator does not prefer. In synchronous mode it promotes
@@ -111,6 +112,6 @@ func (c *Core) findMisplacedMaster(m *master, add addFinding) {
 		return
 	}
 	target := c.replicaName(best.addr)
-	add(findingMasterNotPreferred, &m.instance, "master %s is not on a preferred server: %s ranks higher by %s", c.replicaName(m.addr), target, by).
-		advise("To move it, run %s", failoverCommand(m, target))
+	add(diagnose.CodeMasterNotPreferred, &m.instance, "master %s is not on a preferred server: %s ranks higher by %s", c.replicaName(m.addr), target, by).
+		Advise("To move it, run %s", failoverCommand(m, target))
 }

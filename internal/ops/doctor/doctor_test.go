@@ -210,7 +210,7 @@ func TestPage(t *testing.T) {
 func TestPageListsSentinelFindings(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/reference/findings.md")
 	require.NoError(t, err)
-	source, err := os.ReadFile("../../../sentinel/finding.go")
+	source, err := os.ReadFile("../../../sentinel/internal/diagnose/code.go")
 	require.NoError(t, err)
 	matches := func(pattern, text string) (all []string) {
 		for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
@@ -221,7 +221,7 @@ func TestPageListsSentinelFindings(t *testing.T) {
 	}
 	_, tables, _ := strings.Cut(string(page), "\n### Warning level\n")
 	warnings, notices, _ := strings.Cut(tables, "\n### Info level\n")
-	for level, table := range map[string]string{"LevelWarning": warnings, "LevelNotice": notices} {
+	for level, table := range map[string]string{"warning": warnings, "info": notices} {
 		require.ElementsMatch(t, matches(`\{"([a-z-]+)", `+level+`\}`, string(source)), matches(findingRow, table), level)
 	}
 }

@@ -1,0 +1,68 @@
+package diagnose
+
+import (
+	"fmt"
+
+	"gosentinel/internal/rules/advice"
+	"gosentinel/replication"
+)
+
+// Role says what kind of instance a Subject is.
+type Role uint8
+
+// The zero Role is that of this Sentinel.
+const (
+	RoleSelf Role = iota
+	RoleMaster
+	RoleReplica
+	RolePeer
+)
+
+// Subject is the instance that a finding is about. The zero Subject is this Sentinel.
+type Subject struct {
+	Role Role
+	// Master is the name of the master under which the instance is monitored.
+	Master string
+	// Name is the instance's name in events: a master's name, a replica's address or a peer's run ID.
+	Name string
+	// Host is a host name or an IP address, whichever this Sentinel announces.
+	Host string
+	Port int
+}
+
+// Address returns host:port.
+func (s Subject) Address() string { return replication.Join(s.Host, s.Port) }
+
+// Finding is a condition that holds now.
+type Finding struct {
+	Code    Code
+	Subject Subject
+	// Cause states the fault. Step is the repair, or "" if package diagnosis derives it from the code.
+	Cause, Step string
+	// Server is the address of the faulty process if Subject is a master, or "" for the whole group.
+	Server string
+	// ProxyHost and ProxyPort locate the embedded proxy that the finding is about. The port is 0 if there is none.
+	ProxyHost string
+	ProxyPort int
+}
+
+// Text returns the cause, followed by the step.
+func (f *Finding) Text() string { return advice.Sentences(f.Cause, f.Step) }
+
+// About sets Server.
+func (f *Finding) About(server string) *Finding {
+	f.Server = server
+	return f
+}
+
+// Advise sets Step.
+func (f *Finding) Advise(format string, args ...any) { f.Step = fmt.Sprintf(format, args...) }
+
+// List has findings in the order in which they are reported.
+type List []Finding
+
+// Add appends a finding with a formatted cause. The result is valid until the list grows again.
+func (l *List) Add(code Code, subject Subject, format string, args ...any) *Finding {
+	*l = append(*l, Finding{Code: code, Subject: subject, Cause: fmt.Sprintf(format, args...)})
+	return &(*l)[len(*l)-1]
+}
