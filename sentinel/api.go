@@ -6,6 +6,7 @@ import (
 	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/status"
 )
 
 // Stamp is the time at which an input happened, read by the caller once per
@@ -175,7 +176,7 @@ type (
 	Tell struct{ Channel, Payload string }
 	// KeepReport hands in what became of an outage or a change of a master; a
 	// later one with the same ID takes its place.
-	KeepReport struct{ Report *Report }
+	KeepReport struct{ Report *status.Report }
 	// Show says what the View answers for a master from now on.
 	Show struct {
 		Master string

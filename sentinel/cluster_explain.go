@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/wire/escape"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/status"
 )
 
 // explainCluster tells of each shard of a cluster how it does, in one sentence, and what
@@ -17,7 +18,7 @@ import (
 func (c *Core) explainCluster(id ReqID, rc *redisCluster, asJSON bool) {
 	x := c.clusterOverview(rc)
 	if asJSON {
-		all := make([]Explanation, len(x.Shards))
+		all := make([]status.Explanation, len(x.Shards))
 		for k, name := range x.Shards {
 			all[k], _ = c.Explanation(name)
 		}
@@ -60,13 +61,13 @@ func (rc *redisCluster) unknown() string {
 // cluster tells what is done for a shard rests on: how the other masters are.
 //
 // Rule: CL-83.
-func (e explainer) cluster() []Reason {
+func (e explainer) cluster() []status.Reason {
 	c, m := e.c, e.m
 	if m.shard == nil {
 		return nil
 	}
 	o, up := c.decider(m.shard.of), 0
-	r := Reason{Code: "cluster", OK: bearing(o.Majority()), Rule: "CL-31"}
+	r := status.Reason{Code: "cluster", OK: bearing(o.Majority()), Rule: "CL-31"}
 	for k := range o.Shards {
 		s := &o.Shards[k]
 		if s.Master == cluster.Up {
@@ -86,7 +87,7 @@ func (e explainer) cluster() []Reason {
 			lastReply = "no valid reply since monitoring began"
 		}
 		if len(r.Sub) < reasonsTold {
-			r.Sub = append(r.Sub, Reason{Code: "shard", OK: Bad, Text: s.Name + " " + how + "; " + lastReply})
+			r.Sub = append(r.Sub, status.Reason{Code: "shard", OK: status.Bad, Text: s.Name + " " + how + "; " + lastReply})
 		}
 	}
 	need := len(o.Shards)/2 + 1
@@ -95,7 +96,7 @@ func (e explainer) cluster() []Reason {
 	if m.sdown {
 		d := c.decide(m)
 		r.Data["row"] = d.Row
-		r.Sub = append(r.Sub, Reason{Code: "decision", OK: bearing(d.Act != cluster.Wait), Text: d.Because, Rule: "CL-31"})
+		r.Sub = append(r.Sub, status.Reason{Code: "decision", OK: bearing(d.Act != cluster.Wait), Text: d.Because, Rule: "CL-31"})
 	}
-	return []Reason{r}
+	return []status.Reason{r}
 }

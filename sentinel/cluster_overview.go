@@ -8,60 +8,25 @@ import (
 	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/wire/syntax"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/status"
 )
-
-// ClusterOverview is one Redis Cluster at one moment, in figures. Its shards are masters,
-// each with an Overview.
-//
-// Rule: CL-80, CL-84.
-type ClusterOverview struct {
-	Name     string        `json:"name"`
-	State    string        `json:"state"` // up, degraded, down, rescuing or unknown
-	Failover string        `json:"failover"`
-	Shards   []string      `json:"shards"` // the names of their masters
-	Up       int           `json:"masters_up"`
-	Needed   int           `json:"masters_needed"` // to elect a replica of another
-	Covered  int           `json:"slots_covered"`
-	Open     int           `json:"slots_open"`
-	Nodes    int           `json:"nodes"`
-	NodesUp  int           `json:"nodes_up"`
-	Hosts    []ClusterHost `json:"hosts"` // by name
-}
-
-// ClusterHost is a host, or a zone, that has nodes of a cluster.
-//
-// Rule: CL-81.
-type ClusterHost struct {
-	Host      string `json:"host"`
-	Masters   int    `json:"masters"`
-	Replicas  int    `json:"replicas"`
-	Sentinels int    `json:"sentinels"`
-	IfLost    string `json:"if_lost"`       // what its loss would mean now: a cluster.Verdict
-	Means     string `json:"means"`         // Cause and Fix as one sentence
-	Cause     string `json:"cause"`         // what would happen
-	Fix       string `json:"fix,omitempty"` // the recommended action; "" if the cluster would recover automatically
-	voters    int    // Sentinels there that could vote
-}
-
-// Fatal reports whether the cluster would stay down without that host.
-func (h *ClusterHost) Fatal() bool { return cluster.Verdict(h.IfLost).Worse(cluster.LossRescue) }
 
 // ClusterOverviews gives some clusters in figures: at most n, from the one at an index on.
 // It changes nothing.
 //
 // Rule: O-7, CL-84.
-func (c *Core) ClusterOverviews(from, n int) []ClusterOverview {
+func (c *Core) ClusterOverviews(from, n int) []status.ClusterOverview {
 	clusters := c.clusters[min(from, len(c.clusters)):min(from+n, len(c.clusters))]
-	all := make([]ClusterOverview, len(clusters))
+	all := make([]status.ClusterOverview, len(clusters))
 	for k, rc := range clusters {
 		all[k] = c.clusterOverview(rc)
 	}
 	return all
 }
 
-func (c *Core) clusterOverview(rc *redisCluster) ClusterOverview {
+func (c *Core) clusterOverview(rc *redisCluster) status.ClusterOverview {
 	o := c.outlook(rc)
-	x := ClusterOverview{Name: rc.name, Failover: rc.proto.options.ClusterFailover, Shards: []string{}, Needed: len(rc.shards)/2 + 1, Hosts: c.clusterHosts(rc, o)}
+	x := status.ClusterOverview{Name: rc.name, Failover: rc.proto.options.ClusterFailover, Shards: []string{}, Needed: len(rc.shards)/2 + 1, Hosts: c.clusterHosts(rc, o)}
 	for _, s := range o.Shards {
 		x.Shards = append(x.Shards, s.Name)
 		if s.Master == cluster.Up {
@@ -91,7 +56,7 @@ func (c *Core) mayInherit(r *replica) bool {
 // Both are empty if they would.
 //
 // Rule: CL-81.
-func (c *Core) idleWithout(rc *redisCluster, x *ClusterHost) (cause, fix string) {
+func (c *Core) idleWithout(rc *redisCluster, x *status.ClusterHost) (cause, fix string) {
 	if rc.proto.options.ClusterFailover == "watch" {
 		return "cluster-failover is watch", "run `SENTINEL SET " + syntax.RedisWord(rc.name) + " gosentinel-cluster-failover rescue` on each Sentinel"
 	}
@@ -101,7 +66,7 @@ func (c *Core) idleWithout(rc *redisCluster, x *ClusterHost) (cause, fix string)
 		}
 	}
 	m := rc.shards[0] // all have the same Sentinels
-	left, need := c.usable(m)-x.voters, quorum.Need(m.voters(), m.options.Quorum)
+	left, need := c.usable(m)-x.Voters, quorum.Need(m.voters(), m.options.Quorum)
 	if left >= need {
 		return "", ""
 	}

@@ -10,6 +10,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/status"
 )
 
 // Errors of SENTINEL CLUSTER, and of commands that name a shard where they need its cluster.
@@ -237,19 +238,19 @@ func (c *Core) hostOf(i *instance) string {
 // to lose each of them.
 //
 // Rule: CL-81.
-func (c *Core) clusterHosts(rc *redisCluster, o *cluster.Outlook) []ClusterHost {
+func (c *Core) clusterHosts(rc *redisCluster, o *cluster.Outlook) []status.ClusterHost {
 	shards, hosts := map[string]int{}, map[string]int{}
 	for k := range o.Shards {
 		shards[o.Shards[k].Name] = k
 	}
-	var all []ClusterHost
+	var all []status.ClusterHost
 	homes, up := [][]cluster.Home{}, make([]int, len(o.Shards)) // nodes that are up, by host and by shard
 	rc.eachNode(func(i *instance) {
 		name := c.hostOf(i)
 		k, known := hosts[name]
 		if !known {
 			k, hosts[name] = len(all), len(all)
-			all, homes = append(all, ClusterHost{Host: name}), append(homes, nil)
+			all, homes = append(all, status.ClusterHost{Host: name}), append(homes, nil)
 		}
 		x, isMaster := &all[k], i == i.of.currentInstance()
 		if isMaster {
@@ -257,8 +258,8 @@ func (c *Core) clusterHosts(rc *redisCluster, o *cluster.Outlook) []ClusterHost 
 		} else {
 			x.Replicas++
 		}
-		if x.voters == 0 && (c.announcedHost() == i.addr.IP || c.ownIPs[i.addr.IP]) {
-			x.Sentinels, x.voters = 1, 1 // we are at the address by which we reach nodes of our own host
+		if x.Voters == 0 && (c.announcedHost() == i.addr.IP || c.ownIPs[i.addr.IP]) {
+			x.Sentinels, x.Voters = 1, 1 // we are at the address by which we reach nodes of our own host
 		}
 		if c.sight(i) == cluster.Up {
 			h := cluster.Home{Shard: shards[i.of.name], Master: isMaster, Idle: !isMaster && i.replica != nil && !c.mayInherit(i.replica)}
@@ -269,14 +270,14 @@ func (c *Core) clusterHosts(rc *redisCluster, o *cluster.Outlook) []ClusterHost 
 		}
 	})
 	if len(all) == 0 {
-		return []ClusterHost{}
+		return []status.ClusterHost{}
 	}
 	m := rc.shards[0] // all have the same Sentinels
 	for _, p := range m.peers {
 		if k, known := hosts[c.hostOf(&p.instance)]; known {
 			all[k].Sentinels++
 			if !p.sdown && !p.mute() {
-				all[k].voters++
+				all[k].Voters++
 			}
 		}
 	}
@@ -295,11 +296,11 @@ func (c *Core) clusterHosts(rc *redisCluster, o *cluster.Outlook) []ClusterHost 
 			x.Means += ": " + x.Fix
 		}
 	}
-	slices.SortFunc(all, func(a, b ClusterHost) int { return cmp.Compare(a.Host, b.Host) })
+	slices.SortFunc(all, func(a, b status.ClusterHost) int { return cmp.Compare(a.Host, b.Host) })
 	return all
 }
 
-func showHosts(hosts []ClusterHost) resp.Value {
+func showHosts(hosts []status.ClusterHost) resp.Value {
 	var rows []resp.Value
 	for _, h := range hosts {
 		rows = append(rows, described("host", h.Host, "masters", h.Masters, "replicas", h.Replicas, "sentinels", h.Sentinels, "if-lost", h.IfLost, "means", h.Means,

@@ -16,6 +16,7 @@ import (
 	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/status"
 )
 
 // nodeNumber is the id of the n-th node of a test.
@@ -139,7 +140,7 @@ func TestClusterCommand(t *testing.T) {
 func TestClusterOverviews(t *testing.T) {
 	r := newShards(t, nil)
 	m := r.c.byName["drx/m1"]
-	overview := func() ClusterOverview { return r.c.ClusterOverviews(0, 9)[0] }
+	overview := func() status.ClusterOverview { return r.c.ClusterOverviews(0, 9)[0] }
 	x := overview()
 	require.Equal(t, []string{"drx/m1", "drx/m2", "drx/m3"}, x.Shards)
 	require.Equal(t, []any{"up", 3, 2, 16384, 0, 6, 6}, []any{x.State, x.Up, x.Needed, x.Covered, x.Open, x.Nodes, x.NodesUp})
@@ -163,7 +164,7 @@ func TestExplainCluster(t *testing.T) {
 	for k, start := range []string{"drx/m1: up; not ready to fail over: ", "drx/m2: up; ", "drx/m3: up; ", "without 10.0.0.51: the host has no master", "without 10.0.0.52: the cluster would elect", "without 10.0.0.53: the cluster could not hold an election, so Sentinels would take over"} {
 		require.True(t, strings.HasPrefix(lines[k+1], start), "%q: %s", start, text)
 	}
-	var all []Explanation
+	var all []status.Explanation
 	require.NoError(t, json.Unmarshal([]byte(r.ask("SENTINEL", "EXPLAIN", "drx", "JSON").Str), &all))
 	require.Len(t, all, 3)
 	require.Equal(t, "drx/m2", all[1].Master)

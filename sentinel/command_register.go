@@ -10,6 +10,7 @@ import (
 	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/status"
 )
 
 const (
@@ -121,7 +122,7 @@ func (c *Core) reliance(m *master, addr replication.Addr, runID string) membersh
 		Serving:         m.reportedOnThisConnection() && !m.sdown && m.role == replication.Master && m.copies.history.Pending == 0,
 		IsShardStopping: m.shard != nil && m.currentInstance().process.isStopping,
 	}
-	if m.wantsSync() && c.syncStatus(m).State != SyncActive {
+	if m.wantsSync() && c.syncStatus(m).State != status.SyncActive {
 		group.Serving = false
 	}
 	for _, r := range m.replicas {

@@ -10,6 +10,7 @@ import (
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/status"
 )
 
 // loadingPoll is how often a restarted server is queried while it loads, if a full sync that begins
@@ -169,10 +170,10 @@ func (c *Core) waitText(d *decision) string {
 			args = append(args, "--force")
 		}
 		return d.Reason + ". " + stepForAwaitedMaster(d) + ", or accept the loss of its newer writes with " + advice.Gosentinel(args...)
-	case d.waitsUntilDeadline() && d.m.link.failure.fault.isErrorReply():
-		return d.Reason + ", which is promoted in " + Lasting(d.Deadline-c.now.Mono) + " unless you correct the master's error (" + d.m.link.failure.text + ")"
+	case d.waitsUntilDeadline() && d.m.link.failure.fault.IsErrorReply():
+		return d.Reason + ", which is promoted in " + status.Lasting(d.Deadline-c.now.Mono) + " unless you correct the master's error (" + d.m.link.failure.text + ")"
 	case d.waitsUntilDeadline():
-		return d.Reason + ", which is promoted in " + Lasting(d.Deadline-c.now.Mono)
+		return d.Reason + ", which is promoted in " + status.Lasting(d.Deadline-c.now.Mono)
 	}
 	return d.Reason
 }

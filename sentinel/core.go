@@ -7,6 +7,7 @@ import (
 	"gosentinel/internal/base/invariant"
 	"gosentinel/internal/base/rng"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/status"
 )
 
 // tickEvery is the longest time between two Ticks: TILT is defined by ticks
@@ -105,7 +106,7 @@ type Core struct {
 	simulate     simulation
 	dying        bool // a simulated failure was reached: nothing follows its Exit
 	badHello     badHellos
-	counts       Counts // but for those that are kept elsewhere, see Vitals
+	counts       status.Counts // but for those that are kept elsewhere, see Vitals
 
 	out   []Effect // of this step, behind room for its Persist; its memory is used again
 	table table    // room for the next listing

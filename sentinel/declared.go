@@ -6,6 +6,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/status"
 )
 
 // applyDeclared makes the known servers and Sentinels follow the declared lists and counts. It removes
@@ -96,17 +97,8 @@ func (c *Core) removeUndeclaredPeer(m *master, isSettled bool) {
 	}
 }
 
-// Recognition says how many Sentinels have shown that they reach and count this process.
-//
-// Rule: M-6.
-type Recognition struct {
-	Confirmed int // those that have, including this Sentinel
-	Awaited   int // peers that are up and have not
-	Required  int // the majority of the declared Sentinels, or 0 without a list
-}
-
-func (m *master) recognition() Recognition {
-	r := Recognition{Confirmed: 1}
+func (m *master) recognition() status.Recognition {
+	r := status.Recognition{Confirmed: 1}
 	if m.options.Peers != "" {
 		r.Required = quorum.Majority(len(m.options.Peers.Endpoints()))
 	}

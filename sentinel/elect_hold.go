@@ -8,6 +8,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/base/plural"
 	"gosentinel/internal/wire/syntax"
+	"gosentinel/sentinel/status"
 )
 
 // What an operator has set that holds an automatic failover back, though the master
@@ -38,7 +39,7 @@ func (c *Core) heldBy(m *master) string {
 	case now < c.clusterHold(m):
 		return c.whyShardWaits(m)
 	case now < c.retryEnd(m):
-		return fmt.Sprintf("a replica or Sentinel has reconnected, so this Sentinel retries the master (waiting up to %s more)", Lasting(c.retryEnd(m)-now))
+		return fmt.Sprintf("a replica or Sentinel has reconnected, so this Sentinel retries the master (waiting up to %s more)", status.Lasting(c.retryEnd(m)-now))
 	}
 	return ""
 }

@@ -9,6 +9,7 @@ import (
 	"gosentinel/internal/base/plural"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/status"
 )
 
 // Explain writes the explanation of one master as text. It changes nothing. The
@@ -30,29 +31,29 @@ func (c *Core) Explain(w io.Writer, name string) error {
 // reports false if there is no such master, and changes nothing.
 //
 // Rule: O-7, O-30.
-func (c *Core) Explanation(name string) (Explanation, bool) {
+func (c *Core) Explanation(name string) (status.Explanation, bool) {
 	m := c.byName[name]
 	if m == nil {
-		return Explanation{}, false
+		return status.Explanation{}, false
 	}
 	e := explainer{c: c, m: m}
-	x := Explanation{
+	x := status.Explanation{
 		Master: name, Address: c.replicaName(m.current()), ConfigEpoch: uint64(m.configEpoch), CurrentEpoch: uint64(c.epoch),
-		Sentinel: c.myID, At: Moment(c.now.Wall), Sync: c.syncReport(m), ConnectionErrors: c.connectionErrors(m),
+		Sentinel: c.myID, At: status.Moment(c.now.Wall), Sync: c.syncReport(m), ConnectionErrors: c.connectionErrors(m),
 		ServerProblems: c.serverProblems(m),
 		Supervised:     m.hasSupervisedServer(),
 		Group:          m.familyName(),
 		Deployment:     c.advised(m).Deployment,
 	}
 	x.Verdict, x.Sentence = c.verdict(m)
-	x.Ready = x.Verdict == VerdictReady
+	x.Ready = x.Verdict == status.VerdictReady
 	x.Service = c.service(m, x.Ready)
 	if best := c.decision(m).chosen(); best != nil && m.failover.state == stateNone {
 		x.WouldPromote = c.replicaName(best.addr)
 	}
 	x.UnreachableAfterMS = ms(m.unreachableAfter)
 	x.NeverReplied = m.currentInstance().link.neverReplied()
-	for _, some := range [][]Reason{e.connections(x.ConnectionErrors), e.config(), e.ping(), e.health(), e.replicationLinks(), problemReasons(x.ServerProblems), e.startFailures(), e.sync(x.Sync), e.cluster(), e.agreement(), e.usable(), e.ballot(), e.start(), e.attempt(), e.replicas(), e.failback(), e.save()} {
+	for _, some := range [][]status.Reason{e.connections(x.ConnectionErrors), e.config(), e.ping(), e.health(), e.replicationLinks(), problemReasons(x.ServerProblems), e.startFailures(), e.sync(x.Sync), e.cluster(), e.agreement(), e.usable(), e.ballot(), e.start(), e.attempt(), e.replicas(), e.failback(), e.save()} {
 		x.Reasons = append(x.Reasons, some...)
 	}
 	return x, true
@@ -88,11 +89,11 @@ func facts(pairs ...any) map[string]any {
 }
 
 // bearing is Good or Bad.
-func bearing(good bool) Bearing {
+func bearing(good bool) status.Bearing {
 	if good {
-		return Good
+		return status.Good
 	}
-	return Bad
+	return status.Bad
 }
 
 // ago is how long before now t was.
@@ -100,11 +101,11 @@ func (e explainer) ago(t time.Duration) string {
 	if t == never {
 		return "never"
 	}
-	return Lasting(e.c.now.Mono-t) + " ago"
+	return status.Lasting(e.c.now.Mono-t) + " ago"
 }
 
 // config tells where the master is, and who has said so.
-func (e explainer) config() []Reason {
+func (e explainer) config() []status.Reason {
 	c, m := e.c, e.m
 	text := fmt.Sprintf("master %s, config epoch %d, current epoch %d", c.replicaName(m.current()), m.configEpoch, c.epoch)
 	if m.switched.wall != 0 {
@@ -114,50 +115,50 @@ func (e explainer) config() []Reason {
 		}
 		text += fmt.Sprintf(", switched by %s at %s", by, m.switched.wall)
 	}
-	return []Reason{{Code: "config", OK: Neutral, Text: text, Rule: "B-432", Data: facts("config_epoch", uint64(m.configEpoch), "current_epoch", uint64(c.epoch))}}
+	return []status.Reason{{Code: "config", OK: status.Neutral, Text: text, Rule: "B-432", Data: facts("config_epoch", uint64(m.configEpoch), "current_epoch", uint64(c.epoch))}}
 }
 
 // ping tells why we see the master down or not.
-func (e explainer) ping() []Reason {
+func (e explainer) ping() []status.Reason {
 	c, m, l := e.c, e.m, e.m.link
-	r := Reason{Code: "ping", OK: bearing(!m.sdown), Rule: "B-311",
+	r := status.Reason{Code: "ping", OK: bearing(!m.sdown), Rule: "B-311",
 		Data: facts("silent_ms", l.silence(c), "down_after_ms", m.downAfter, "connection", l.cmd.state.String())}
-	r.Text = fmt.Sprintf("up: last valid PING reply %s, down-after is %s", e.ago(l.wellAt), Lasting(m.downAfter))
+	r.Text = fmt.Sprintf("up: last valid PING reply %s, down-after is %s", e.ago(l.wellAt), status.Lasting(m.downAfter))
 	switch {
 	case l.neverReplied():
-		r.OK = Bad
-		r.Text = "not SDOWN yet: no valid PING reply since monitoring began, down-after is " + Lasting(m.downAfter)
+		r.OK = status.Bad
+		r.Text = "not SDOWN yet: no valid PING reply since monitoring began, down-after is " + status.Lasting(m.downAfter)
 	case c.connectionError(&m.instance) != nil:
-		r.OK = Bad
-		r.Text = fmt.Sprintf("not SDOWN yet: last valid PING reply %s, down-after is %s", e.ago(l.wellAt), Lasting(m.downAfter))
+		r.OK = status.Bad
+		r.Text = fmt.Sprintf("not SDOWN yet: last valid PING reply %s, down-after is %s", e.ago(l.wellAt), status.Lasting(m.downAfter))
 	}
 	if m.loading() {
 		r.Text += "; LOADING is a valid reply, so it causes no failover"
 	}
 	if m.sdown {
-		r.Text = fmt.Sprintf("SDOWN for %s: %s, connection is %s", Lasting(c.now.Mono-m.sdownSince), c.downCause(m), l.cmd.state)
+		r.Text = fmt.Sprintf("SDOWN for %s: %s, connection is %s", status.Lasting(c.now.Mono-m.sdownSince), c.downCause(m), l.cmd.state)
 	}
 	if c.lateTick > l.lastOK {
-		r.Sub = append(r.Sub, Reason{Code: "own_stall", OK: Neutral, Text: "this Sentinel stalled " + e.ago(c.lateTick) + " and restarted its PING timers", Rule: "R-18"})
+		r.Sub = append(r.Sub, status.Reason{Code: "own_stall", OK: status.Neutral, Text: "this Sentinel stalled " + e.ago(c.lateTick) + " and restarted its PING timers", Rule: "R-18"})
 	}
 	if m.role == replication.Replica && m.syncDownTime() == farAway && !m.copies.unfit && !m.seed.isReplaced {
-		r.Sub = append(r.Sub, Reason{Code: "reports_slave", OK: Bad, Rule: "B-311", Text: fmt.Sprintf("it has reported role:slave for %s; after %s that counts as down",
-			Lasting(c.now.Mono-m.roleSince), Lasting(m.downAfter+2*c.params.infoPeriod))})
+		r.Sub = append(r.Sub, status.Reason{Code: "reports_slave", OK: status.Bad, Rule: "B-311", Text: fmt.Sprintf("it has reported role:slave for %s; after %s that counts as down",
+			status.Lasting(c.now.Mono-m.roleSince), status.Lasting(m.downAfter+2*c.params.infoPeriod))})
 	}
 	if m.rebooted {
-		r.Sub = append(r.Sub, Reason{Code: "rebooted", OK: Bad, Text: "it restarted " + e.ago(m.rebootedAt) + " and has not replied to PING since", Rule: "B-313"})
+		r.Sub = append(r.Sub, status.Reason{Code: "rebooted", OK: status.Bad, Text: "it restarted " + e.ago(m.rebootedAt) + " and has not replied to PING since", Rule: "B-313"})
 	}
-	return []Reason{r}
+	return []status.Reason{r}
 }
 
 // agreement tells who counts for ODOWN.
-func (e explainer) agreement() []Reason {
+func (e explainer) agreement() []status.Reason {
 	c, m := e.c, e.m
 	agree := c.agreeing(m)
-	r := Reason{Code: "agreement", OK: bearing(!m.odown), Rule: "B-323", Data: facts("agree", agree, "voters", m.voters(), "quorum", m.options.Quorum),
+	r := status.Reason{Code: "agreement", OK: bearing(!m.odown), Rule: "B-323", Data: facts("agree", agree, "voters", m.voters(), "quorum", m.options.Quorum),
 		Text: fmt.Sprintf("reported down by %d of %s, quorum is %d", agree, plural.Count(m.voters(), "Sentinel"), m.options.Quorum)}
 	if m.odown {
-		r.Text += ": ODOWN for " + Lasting(c.now.Mono-m.odownSince)
+		r.Text += ": ODOWN for " + status.Lasting(c.now.Mono-m.odownSince)
 	}
 	for _, p := range m.peers {
 		says := "reports it up"
@@ -174,9 +175,9 @@ func (e explainer) agreement() []Reason {
 		if p.hasAnswered {
 			says += ", last reply: " + e.ago(p.answeredAt)
 		}
-		r.Sub = append(r.Sub, Reason{Code: "opinion", OK: Neutral, Text: e.peer(p) + " " + says})
+		r.Sub = append(r.Sub, status.Reason{Code: "opinion", OK: status.Neutral, Text: e.peer(p) + " " + says})
 	}
-	return []Reason{r}
+	return []status.Reason{r}
 }
 
 // peer names a peer.
@@ -189,10 +190,10 @@ func (e explainer) peer(p *peer) string {
 }
 
 // usable tells who could agree on a failover.
-func (e explainer) usable() []Reason {
+func (e explainer) usable() []status.Reason {
 	c, m := e.c, e.m
 	usable, need := c.usable(m), quorum.Need(m.voters(), m.options.Quorum)
-	r := Reason{Code: "usable", OK: bearing(usable >= need), Rule: "E-16", Data: facts("usable", usable, "known", m.voters(), "needed", need),
+	r := status.Reason{Code: "usable", OK: bearing(usable >= need), Rule: "E-16", Data: facts("usable", usable, "known", m.voters(), "needed", need),
 		Text: fmt.Sprintf("%d of %s usable, %d needed", usable, plural.Count(m.voters(), "Sentinel"), need)}
 	for _, p := range m.peers {
 		why := ""
@@ -200,19 +201,19 @@ func (e explainer) usable() []Reason {
 		case p.mute():
 			why = "has no vote: another process replies at its address"
 		case p.sdown:
-			why = "has been down for " + Lasting(c.now.Mono-p.sdownSince)
+			why = "has been down for " + status.Lasting(c.now.Mono-p.sdownSince)
 		case !p.connected():
 			why = "is not connected"
 		}
 		if why != "" {
-			r.Sub = append(r.Sub, Reason{Code: "peer_down", OK: Bad, Text: e.peer(p) + " " + why})
+			r.Sub = append(r.Sub, status.Reason{Code: "peer_down", OK: status.Bad, Text: e.peer(p) + " " + why})
 		}
 	}
-	return []Reason{r}
+	return []status.Reason{r}
 }
 
 // ballot tells for whom we voted and what that forbids.
-func (e explainer) ballot() []Reason {
+func (e explainer) ballot() []status.Reason {
 	c, m := e.c, e.m
 	b := &m.ballot
 	if c.disk.failing {
@@ -222,25 +223,25 @@ func (e explainer) ballot() []Reason {
 	if b.Epoch == 0 || b.Vote == "" && !b.Unfinished(m.configEpoch) {
 		return nil
 	}
-	r := Reason{Code: "vote", OK: Neutral, Rule: "E-20", Data: facts("epoch", uint64(b.Epoch), "for", string(b.Vote)),
+	r := status.Reason{Code: "vote", OK: status.Neutral, Rule: "E-20", Data: facts("epoch", uint64(b.Epoch), "for", string(b.Vote)),
 		Text: fmt.Sprintf("this Sentinel last voted in epoch %d, for %s", b.Epoch, c.candidateName(m, b.Vote))}
 	if b.Unfinished(m.configEpoch) && b.Vote != c.self() {
 		left := b.LockEnd(c.standing(m)) - c.now.Mono
 		text := "the vote lock has expired"
 		if left > 0 {
-			text = "the vote lock expires in " + Lasting(left)
+			text = "the vote lock expires in " + status.Lasting(left)
 		}
-		r.Sub = append(r.Sub, Reason{Code: "bind", OK: bearing(left <= 0), Text: text, Rule: "E-11"})
+		r.Sub = append(r.Sub, status.Reason{Code: "bind", OK: bearing(left <= 0), Text: text, Rule: "E-11"})
 	}
-	return []Reason{r}
+	return []status.Reason{r}
 }
 
 // replicas tells which replica would be promoted, and why no other.
-func (e explainer) replicas() []Reason {
+func (e explainer) replicas() []status.Reason {
 	standings, d := e.c.standings(e.m), e.c.decision(e.m)
-	r := Reason{Code: "replicas", OK: bearing(d.chosen() != nil), Rule: "B-711",
+	r := status.Reason{Code: "replicas", OK: bearing(d.chosen() != nil), Rule: "B-711",
 		Text: fmt.Sprintf("no replica can be promoted (%d known)", len(standings))}
-	if r.OK == Good {
+	if r.OK == status.Good {
 		r.Text = "a replica can be promoted"
 	}
 	if d.chosen() == &e.m.instance {
@@ -266,20 +267,20 @@ func (e explainer) replicas() []Reason {
 		if lag, known := e.c.lagOf(e.m.replicaNamed(s.Replica)); known {
 			data["lag_bytes"] = lag
 		}
-		r.Sub = append(r.Sub, Reason{Code: "replica", OK: Neutral, Text: text, Data: data})
+		r.Sub = append(r.Sub, status.Reason{Code: "replica", OK: status.Neutral, Text: text, Data: data})
 	}
-	return []Reason{r}
+	return []status.Reason{r}
 }
 
 // save tells how the file fares.
-func (e explainer) save() []Reason {
+func (e explainer) save() []status.Reason {
 	switch c := e.c; {
 	case c.disk.sick && !c.disk.failing:
-		return []Reason{{Code: "save", OK: Bad, Text: "a configuration file write has stalled", Rule: "R-8"}}
+		return []status.Reason{{Code: "save", OK: status.Bad, Text: "a configuration file write has stalled", Rule: "R-8"}}
 	case c.diskProblem() != "":
-		return []Reason{{Code: "save", OK: Bad, Text: "the configuration file cannot be written: " + c.diskProblem(), Rule: "R-8"}}
+		return []status.Reason{{Code: "save", OK: status.Bad, Text: "the configuration file cannot be written: " + c.diskProblem(), Rule: "R-8"}}
 	case c.slowDisk:
-		return []Reason{{Code: "save", OK: Neutral, Text: "the last configuration file write was slow, so other Sentinels start an election first", Rule: "E-14"}}
+		return []status.Reason{{Code: "save", OK: status.Neutral, Text: "the last configuration file write was slow, so other Sentinels start an election first", Rule: "E-14"}}
 	}
 	return nil
 }

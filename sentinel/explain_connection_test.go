@@ -9,6 +9,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/status"
 )
 
 // endConnection ends the command connection to a port, once there is one, and returns the warnings logged.
@@ -24,7 +25,7 @@ func (w *wires) endConnection(port int, in LinkDown) []string {
 	return logged(effects)
 }
 
-func (w *wires) explanation() Explanation {
+func (w *wires) explanation() status.Explanation {
 	e, _ := w.c.Explanation("mm")
 	return e
 }
@@ -45,25 +46,25 @@ var portClosed = LinkDown{Refused: true, Reason: "Connection refused"}
 func TestNeverReachedMasterNamesTheCause(t *testing.T) {
 	const noAuth = "NOAUTH Authentication required."
 	for _, tc := range []struct {
-		fault    ConnectionFault
+		fault    status.ConnectionFault
 		fail     func(w *wires)
 		sentence string
 	}{
-		{FaultRefused, func(w *wires) { w.endConnection(6379, portClosed) }, "cannot connect to master 10.0.0.1:6379: Connection refused"},
-		{FaultNetwork, func(w *wires) { w.endConnection(6379, LinkDown{Reason: "No route to host"}) }, "cannot connect to master 10.0.0.1:6379: No route to host"},
-		{FaultLocal, func(w *wires) { w.endConnection(6379, LinkDown{Ours: true, Reason: "Too many open files"}) }, "cannot connect to master 10.0.0.1:6379: Too many open files"},
-		{FaultTLS, func(w *wires) { w.endConnection(6379, LinkDown{Reason: "TLS handshake: bad"}) }, "cannot connect to master 10.0.0.1:6379: TLS handshake: bad"},
-		{FaultClosed, func(w *wires) {
+		{status.FaultRefused, func(w *wires) { w.endConnection(6379, portClosed) }, "cannot connect to master 10.0.0.1:6379: Connection refused"},
+		{status.FaultNetwork, func(w *wires) { w.endConnection(6379, LinkDown{Reason: "No route to host"}) }, "cannot connect to master 10.0.0.1:6379: No route to host"},
+		{status.FaultLocal, func(w *wires) { w.endConnection(6379, LinkDown{Ours: true, Reason: "Too many open files"}) }, "cannot connect to master 10.0.0.1:6379: Too many open files"},
+		{status.FaultTLS, func(w *wires) { w.endConnection(6379, LinkDown{Reason: "TLS handshake: bad"}) }, "cannot connect to master 10.0.0.1:6379: TLS handshake: bad"},
+		{status.FaultClosed, func(w *wires) {
 			w.up(6379, false)
 			w.endConnection(6379, LinkDown{Reason: "Server closed the connection"})
 		}, "cannot connect to master 10.0.0.1:6379: Server closed the connection"},
-		{FaultAuth, func(w *wires) {
+		{status.FaultAuth, func(w *wires) {
 			w.up(6379, false)
 			w.reply(6379, "AUTH", resp.Err("WRONGPASS hunter2 is wrong."))
 			w.reply(6379, "CLIENT", resp.Err(noAuth))
 			w.reply(6379, "PING", resp.Err(noAuth))
 		}, "cannot authenticate to master 10.0.0.1:6379: WRONGPASS *** is wrong"},
-		{FaultProtected, func(w *wires) {
+		{status.FaultProtected, func(w *wires) {
 			w.up(6379, false)
 			w.reply(6379, "AUTH", resp.Err("DENIED Redis is running in protected mode. In this mode"))
 			w.endConnection(6379, LinkDown{Reason: "Server closed the connection"})
@@ -80,7 +81,7 @@ func TestNeverReachedMasterNamesTheCause(t *testing.T) {
 			tc.fail(w)
 			e := w.explanation()
 			require.Equal(t, tc.sentence, e.Sentence)
-			require.Equal(t, VerdictNotReady, e.Verdict)
+			require.Equal(t, status.VerdictNotReady, e.Verdict)
 			require.Equal(t, tc.fault, e.ConnectionErrors[0].Fault)
 			require.Equal(t, tc.sentence, e.Reasons[0].Text)
 			require.Contains(t, e.Reasons[0].Sub[0].Text, "no replica is known")

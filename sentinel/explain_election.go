@@ -8,44 +8,45 @@ import (
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/status"
 )
 
 // start tells what holds an attempt of ours back, and when it begins.
-func (e explainer) start() (all []Reason) {
+func (e explainer) start() (all []status.Reason) {
 	c, m := e.c, e.m
 	el := &m.election
 	if m.failover.state != stateNone || !m.odown && m.disputed == never {
 		return nil
 	}
 	if c.tilt {
-		return []Reason{{Code: "tilt", OK: Bad, Text: "no election starts during TILT", Rule: "B-803"}}
+		return []status.Reason{{Code: "tilt", OK: status.Bad, Text: "no election starts during TILT", Rule: "B-803"}}
 	}
 	schedule := c.schedule(m)
-	r := Reason{Code: "place", OK: Neutral, Rule: "E-12", Data: facts("rank", c.rank(m), "penalty", schedule.Penalty, "slot_ms", c.slot(m)),
+	r := status.Reason{Code: "place", OK: status.Neutral, Rule: "E-12", Data: facts("rank", c.rank(m), "penalty", schedule.Penalty, "slot_ms", c.slot(m)),
 		Text: fmt.Sprintf("this Sentinel starts an election %s: %s, %s (slow disk or no eligible replica), %s delay per rank",
-			c.startText(m), plural.Count(c.rank(m), "higher-ranked peer"), plural.Count(schedule.Penalty, "penalty rank"), Lasting(c.slot(m)))}
+			c.startText(m), plural.Count(c.rank(m), "higher-ranked peer"), plural.Count(schedule.Penalty, "penalty rank"), status.Lasting(c.slot(m)))}
 	r.Sub = e.holds(schedule)
 	if len(el.failed) > 0 {
 		var who []string
 		for _, id := range sortedKeys(el.failed) {
 			who = append(who, c.candidateName(m, id))
 		}
-		r.Sub = append(r.Sub, Reason{Code: "failed", OK: Bad, Text: "failed attempts in this outage, by candidate: " + strings.Join(who, ", "), Rule: "E-58"})
+		r.Sub = append(r.Sub, status.Reason{Code: "failed", OK: status.Bad, Text: "failed attempts in this outage, by candidate: " + strings.Join(who, ", "), Rule: "E-58"})
 	}
-	return []Reason{r}
+	return []status.Reason{r}
 }
 
 // holds describes the holds of a schedule that have not ended.
-func (e explainer) holds(schedule quorum.Schedule) (all []Reason) {
+func (e explainer) holds(schedule quorum.Schedule) (all []status.Reason) {
 	for _, hold := range schedule.Holds {
 		left := hold.Until - e.c.now.Mono
 		if left <= 0 {
 			continue
 		}
 		why, rule := e.describeHold(hold.Name)
-		r := Reason{Code: string(hold.Name), OK: Bad, Text: "blocked: " + why, Rule: rule}
+		r := status.Reason{Code: string(hold.Name), OK: status.Bad, Text: "blocked: " + why, Rule: rule}
 		if hold.Until < farAway {
-			r.Text, r.Data = "blocked for "+Lasting(left)+": "+why, facts("left_ms", left)
+			r.Text, r.Data = "blocked for "+status.Lasting(left)+": "+why, facts("left_ms", left)
 		}
 		all = append(all, r)
 	}
@@ -97,7 +98,7 @@ func (e explainer) describeHold(name quorum.HoldName) (why, rule string) {
 }
 
 // attempt tells how our own attempt stands.
-func (e explainer) attempt() []Reason {
+func (e explainer) attempt() []status.Reason {
 	m, c := e.m, e.c
 	f := &m.failover
 	if f.state == stateNone {
@@ -112,36 +113,36 @@ func (e explainer) attempt() []Reason {
 	}
 	voters := max(f.voters, m.voters())
 	need := quorum.Need(voters, m.options.Quorum)
-	r := Reason{Code: "attempt", OK: Neutral, Rule: "E-30", Data: facts("epoch", uint64(f.epoch), "state", f.state.String(), "votes", m.votes(), "needed", need),
+	r := status.Reason{Code: "attempt", OK: status.Neutral, Rule: "E-30", Data: facts("epoch", uint64(f.epoch), "state", f.state.String(), "votes", m.votes(), "needed", need),
 		Text: fmt.Sprintf("this Sentinel's failover (%s) in epoch %d started %s and has been in state %s for %s: %d of %s, %d needed",
-			kind, f.epoch, e.ago(f.startedAt), f.state, Lasting(c.now.Mono-f.stateSince), m.votes(), plural.Count(voters, "vote"), need)}
+			kind, f.epoch, e.ago(f.startedAt), f.state, status.Lasting(c.now.Mono-f.stateSince), m.votes(), plural.Count(voters, "vote"), need)}
 	if !c.ownVoteCounts(m) {
-		r.Sub = append(r.Sub, Reason{Code: "own_vote", OK: Bad, Text: "this Sentinel's own vote does not count yet: it is being written to disk, or proxies hold leases", Rule: "E-31"})
+		r.Sub = append(r.Sub, status.Reason{Code: "own_vote", OK: status.Bad, Text: "this Sentinel's own vote does not count yet: it is being written to disk, or proxies hold leases", Rule: "E-31"})
 	}
 	for _, p := range m.peers {
-		r.Sub = append(r.Sub, Reason{Code: "voter", OK: bearing(p.voteReply.kind == quorum.VoteGranted), Text: e.peer(p) + ": " + p.voteReply.kind.String()})
+		r.Sub = append(r.Sub, status.Reason{Code: "voter", OK: bearing(p.voteReply.kind == quorum.VoteGranted), Text: e.peer(p) + ": " + p.voteReply.kind.String()})
 	}
 	if f.sentOne {
 		what, rule := "SLAVEOF NO ONE", "E-52"
 		if m.shard != nil {
 			what, rule = "CLUSTER FAILOVER", "CL-35" // the log has its last word
 		}
-		r.Sub = append(r.Sub, Reason{Code: "order", OK: Neutral, Text: what + " was sent " + e.ago(f.sentAt), Rule: rule})
+		r.Sub = append(r.Sub, status.Reason{Code: "order", OK: status.Neutral, Text: what + " was sent " + e.ago(f.sentAt), Rule: rule})
 	}
-	return []Reason{r}
+	return []status.Reason{r}
 }
 
 // standings are how m's replicas do in the choice of a new master: the best first
 // if there is one, then the others as they are known.
 //
 // Rule: O-33.
-func (c *Core) standings(m *master) []Standing {
+func (c *Core) standings(m *master) []status.Standing {
 	d := c.decision(m)
-	all := make([]Standing, 0, len(m.replicas))
+	all := make([]status.Standing, 0, len(m.replicas))
 	for k, r := range m.replicas {
 		s := d.standingOf(k)
 		if r == d.replica() {
-			all = append([]Standing{s}, all...)
+			all = append([]status.Standing{s}, all...)
 			continue
 		}
 		all = append(all, s)
@@ -149,10 +150,10 @@ func (c *Core) standings(m *master) []Standing {
 	return all
 }
 
-func (d *decision) standingOf(k int) Standing {
+func (d *decision) standingOf(k int) status.Standing {
 	r, best := d.m.replicas[k], d.replica()
 	cand, why := d.replicas()[k].Candidate, d.replicas()[k].Rejection
-	s := Standing{
+	s := status.Standing{
 		Replica: r.name, RunID: r.runID, Priority: cand.Priority, Offset: cand.Offset,
 		LinkDownMS: ms(max(0, cand.LinkDown)), PingAgeMS: ms(cand.SinceOK), Foreign: cand.Foreign,
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"gosentinel/replication"
+	"gosentinel/sentinel/status"
 )
 
 // loading reports whether the master replies, but only with LOADING. That counts as
@@ -51,7 +52,7 @@ func (m *master) impairment() string {
 // tlsFailure is the TLS error that ends the connections to i, or "".
 func (i *instance) tlsFailure() string {
 	x := i.link.complaints.find(topicConnect, tlsWord)
-	if x != nil && x.lasts && i.link.failure.fault == FaultTLS {
+	if x != nil && x.lasts && i.link.failure.fault == status.FaultTLS {
 		return i.link.failure.text
 	}
 	return ""
@@ -85,13 +86,13 @@ func (c *Core) withTLSCause(m *master, sentence string) string {
 }
 
 // health gives the problems that PING replies do not show.
-func (e explainer) health() (reasons []Reason) {
+func (e explainer) health() (reasons []status.Reason) {
 	if why := e.m.impairment(); why != "" && !e.m.sdown {
-		reasons = append(reasons, Reason{Code: "serving", OK: Bad, Text: why, Rule: "O-32", Data: facts("loading", e.m.loading())})
+		reasons = append(reasons, status.Reason{Code: "serving", OK: status.Bad, Text: why, Rule: "O-32", Data: facts("loading", e.m.loading())})
 	}
 	e.m.eachTLSFailure(func(i *instance, cause string) {
 		address := e.c.replicaName(i.addr)
-		reasons = append(reasons, Reason{Code: "tls", OK: Bad, Text: "TLS keeps this Sentinel from using " + address, Data: facts("address", address, "cause", cause)})
+		reasons = append(reasons, status.Reason{Code: "tls", OK: status.Bad, Text: "TLS keeps this Sentinel from using " + address, Data: facts("address", address, "cause", cause)})
 	})
 	return reasons
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/replication"
+	"gosentinel/sentinel/status"
 )
 
 // Rule: O-32, G-9.
@@ -17,13 +18,13 @@ func TestImpairedMasterIsNotReady(t *testing.T) {
 	m := r.c.byName["mm"]
 	markServersReached(r.c)
 	m.infoAt, m.role = r.c.now.Mono, replication.Master
-	detail := func() Detail {
+	detail := func() status.Detail {
 		d, _ := r.c.Detail("mm")
 		return d
 	}
 
 	m.link.complaints.begin(r.c.now.Mono, topicState, "LOADING")
-	require.Equal(t, VerdictNotReady, detail().Verdict)
+	require.Equal(t, status.VerdictNotReady, detail().Verdict)
 	require.Equal(t, "the master is loading its data set and rejects commands (LOADING)", detail().Why)
 	require.Equal(t, []string{"master-loading: " + detail().Why}, detail().Findings, "the replicas are not blamed")
 	m.link.complaints.end(r.c.now.Mono, topicState, "LOADING")
@@ -55,5 +56,5 @@ func TestTLSFailureIsNamedWhileItLasts(t *testing.T) {
 	require.Contains(t, fail(long), long)
 	require.NotContains(t, fail(handshakeTimeout), "cannot connect", "a hung server has no connection error")
 	fail("Connection reset by peer" + inHandshake)
-	require.Equal(t, FaultClosed, w.c.byName["mm"].link.failure.fault)
+	require.Equal(t, status.FaultClosed, w.c.byName["mm"].link.failure.fault)
 }

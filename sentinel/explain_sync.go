@@ -10,6 +10,7 @@ import (
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/status"
 )
 
 // How verdicts, explanations, findings and dry runs present synchronous mode.
@@ -20,33 +21,12 @@ import (
 // failover or change of members passes through those states.
 const syncStuckAfter = 3 * time.Second
 
-// Summary describes the state in one line.
-func (s *SyncStatus) Summary() string {
-	if s.State == SyncActive {
-		return fmt.Sprintf("active with sync-replicas %d and %s", s.Replicas, plural.Count(len(s.Members), "member"))
-	}
-	return strings.TrimSuffix(string(s.State)+": "+s.Reason, ": ")
-}
-
-// Describe completes a sentence that starts with the member's address.
-func (m *SyncMember) Describe() string {
-	for s := syncrep.Valid; s <= syncrep.Rejecting; s++ {
-		if s.String() == m.State {
-			return s.Describe()
-		}
-	}
-	return "is " + m.State // from a later version
-}
-
-// Valid reports whether the member counts toward a failover.
-func (m *SyncMember) Valid() bool { return m.State == syncrep.Valid.String() }
-
 // syncImpairment says why proxies accept no writes for m, or returns "".
 func (c *Core) syncImpairment(m *master) string {
 	s := c.syncReport(m)
 	switch {
 	case s == nil:
-	case s.State != SyncActive:
+	case s.State != status.SyncActive:
 		return "synchronous mode is " + s.Summary()
 	case c.allProxiesRefuse(m):
 		return "a proxy refuses all commands: " + s.Refusal
@@ -81,13 +61,13 @@ func (c *Core) downCause(m *master) string {
 	case evidence != "":
 		return evidence
 	case m.shutdownDownTime() <= c.now.Mono && silence <= m.downAfter:
-		return fmt.Sprintf("the master began to shut down %s ago, down-after is %s", Lasting(c.now.Mono-m.link.shutdown.seenAt), Lasting(m.downAfter))
+		return fmt.Sprintf("the master began to shut down %s ago, down-after is %s", status.Lasting(c.now.Mono-m.link.shutdown.seenAt), status.Lasting(m.downAfter))
 	case m.isLinkedSeed() && silence <= m.downAfter:
 		return "the configured master is a replica of " + replication.Join(m.info.MasterHost, m.info.MasterPort)
 	case m.link.neverReplied():
-		return "no valid PING reply since monitoring began, down-after is " + Lasting(m.downAfter)
+		return "no valid PING reply since monitoring began, down-after is " + status.Lasting(m.downAfter)
 	case m.syncDownTime() == farAway || silence > m.downAfter:
-		return fmt.Sprintf("no valid PING reply for %s, down-after is %s", Lasting(silence), Lasting(m.downAfter))
+		return fmt.Sprintf("no valid PING reply for %s, down-after is %s", status.Lasting(silence), status.Lasting(m.downAfter))
 	case m.synchronous() && !m.reportedOnThisConnection():
 		return "the master has not replied to INFO since its connection was lost, so a restart is not ruled out"
 	case m.synchronous():
@@ -97,14 +77,14 @@ func (c *Core) downCause(m *master) string {
 }
 
 // sync gives the state of the mode, each member, and the peers that do not support it.
-func (e explainer) sync(s *SyncStatus) []Reason {
+func (e explainer) sync(s *status.SyncStatus) []status.Reason {
 	if s == nil {
 		return nil
 	}
-	r := Reason{Code: "sync", OK: bearing(s.State == SyncActive), Rule: "SY-14", Text: "synchronous mode is " + s.Summary(),
+	r := status.Reason{Code: "sync", OK: bearing(s.State == status.SyncActive), Rule: "SY-14", Text: "synchronous mode is " + s.Summary(),
 		Data: facts("state", string(s.State), "replicas", s.Replicas, "quorum", s.Quorum)}
 	if len(s.Members) > 0 {
-		r.Sub = append(r.Sub, Reason{Code: "sync_quorum", OK: Neutral, Rule: "SY-5", Text: fmt.Sprintf("a write needs the master and %s; a failover needs the data of %d of %s",
+		r.Sub = append(r.Sub, status.Reason{Code: "sync_quorum", OK: status.Neutral, Rule: "SY-5", Text: fmt.Sprintf("a write needs the master and %s; a failover needs the data of %d of %s",
 			plural.Count(s.Replicas, "member replica"), s.Quorum, plural.Count(len(s.Members), "member"))})
 	}
 	for _, member := range s.Members {
@@ -112,20 +92,20 @@ func (e explainer) sync(s *SyncStatus) []Reason {
 		if member.Valid() {
 			text += fmt.Sprintf(" up to offset %d", member.Offset)
 		}
-		r.Sub = append(r.Sub, Reason{Code: "sync_member", OK: bearing(member.Valid()), Rule: "SY-4", Text: text,
+		r.Sub = append(r.Sub, status.Reason{Code: "sync_member", OK: bearing(member.Valid()), Rule: "SY-4", Text: text,
 			Data: facts("address", member.Address, "state", member.State, "offset", member.Offset)})
 	}
 	if s.Refusal != "" {
-		r.Sub = append(r.Sub, Reason{Code: "sync_refusal", OK: Bad, Rule: "SY-18", Text: "a proxy refuses all commands: " + s.Refusal})
+		r.Sub = append(r.Sub, status.Reason{Code: "sync_refusal", OK: status.Bad, Rule: "SY-18", Text: "a proxy refuses all commands: " + s.Refusal})
 	}
 	if s.Risk != "" {
-		r.Sub = append(r.Sub, Reason{Code: "sync_risk", OK: Bad, Rule: "SY-5", Text: s.Risk})
+		r.Sub = append(r.Sub, status.Reason{Code: "sync_risk", OK: status.Bad, Rule: "SY-5", Text: s.Risk})
 	}
 	if p := e.c.unsupportedSyncPeer(e.m); p != nil {
-		r.Sub = append(r.Sub, Reason{Code: "sync_peer", OK: Bad, Rule: "SY-7", Text: e.c.syncPeerProblem(p),
+		r.Sub = append(r.Sub, status.Reason{Code: "sync_peer", OK: status.Bad, Rule: "SY-7", Text: e.c.syncPeerProblem(p),
 			Data: facts("address", e.c.replicaName(p.addr), "denied", !p.lacksSync())})
 	}
-	return []Reason{r}
+	return []status.Reason{r}
 }
 
 // noteSyncImpairment records since when proxies have accepted no writes for m.
@@ -145,13 +125,13 @@ func (c *Core) findSync(m *master, add addFinding) {
 	}
 	switch stuckAt := m.findings.syncStuckAt; {
 	case stuckAt == 0 || c.now.Mono < stuckAt:
-	case s.State == SyncBlocked && c.isPartitionedFromMaster(m):
+	case s.State == status.SyncBlocked && c.isPartitionedFromMaster(m):
 		add(diagnose.CodeSyncBlocked, &m.instance, "%s", s.Reason)
-	case s.State == SyncBlocked:
+	case s.State == status.SyncBlocked:
 		add(diagnose.CodeSyncBlocked, &m.instance, "proxies accept no writes, because synchronous mode is %s", s.Summary())
 	case c.allProxiesRefuse(m):
 		add(diagnose.CodeSyncBlocked, &m.instance, "a proxy refuses all commands: %s", s.Refusal)
-	case s.State == SyncActivating:
+	case s.State == status.SyncActivating:
 		add(diagnose.CodeSyncActivating, &m.instance, "proxies hold commands, because synchronous mode is %s", s.Summary())
 	}
 	switch {
@@ -168,7 +148,7 @@ func (c *Core) findSync(m *master, add addFinding) {
 	}
 	if missing != nil && !m.sdown {
 		effect := "the group tolerates fewer failures"
-		if s.Risk != "" || s.State != SyncActive {
+		if s.Risk != "" || s.State != status.SyncActive {
 			effect = "a failover may be blocked"
 		}
 		add(diagnose.CodeSyncMemberMissing, &m.instance, "%s, so %s", strings.Join(missing, ", "), effect).Advise("The member leaves automatically once enough other replicas are in sync")

@@ -11,6 +11,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/status"
 )
 
 // The command gives the text of a recording's replay, or JSON, and both say the
@@ -23,7 +24,7 @@ func TestExplainCommand(t *testing.T) {
 	var b bytes.Buffer
 	require.NoError(t, r.c.Explain(&b, "mm"))
 	require.Equal(t, b.String(), r.ask("SENTINEL", "EXPLAIN", "mm").Str)
-	var x Explanation
+	var x status.Explanation
 	require.NoError(t, json.Unmarshal([]byte(r.ask("SENTINEL", "EXPLAIN", "mm", "json").Str), &x))
 	require.Equal(t, b.String(), x.Text())
 	require.Equal(t, "-ERR syntax error", r.line("SENTINEL", "EXPLAIN", "mm", "x"))
@@ -50,51 +51,51 @@ func TestExplainNamesOriginals(t *testing.T) {
 // Rule: O-7, O-31, O-32.
 func TestVerdicts(t *testing.T) {
 	for _, tc := range []struct {
-		verdict  Verdict
+		verdict  status.Verdict
 		sentence string
 		state    func(c *Core, m *master)
 	}{
-		{VerdictNotReady, "up; not ready to fail over: no replica can be promoted: 10.0.0.2:7000: disconnected", func(*Core, *master) {}},
-		{VerdictNotReady, "up; not ready to fail over: no replica can be promoted: no replicas are known", func(_ *Core, m *master) { m.replicas = nil }},
-		{VerdictNotReady, "up; not ready to fail over: in maintenance for another 60 s (not effective: 2 of 3 Sentinels have not acknowledged it and can fail over)", func(c *Core, m *master) { m.maintained = c.now.Mono + time.Minute }},
-		{VerdictNotReady, "up; not ready to fail over: a configuration file write has stalled", func(c *Core, _ *master) { c.disk.sick = true }},
-		{VerdictNotReady, "up; not ready to fail over: 1 of 3 Sentinels usable, 2 needed", func(_ *Core, m *master) { m.peers[0].sdown, m.peers[1].sdown = true, true }},
-		{VerdictTilt, "TILT for 0.0 ms of 30 s: failure detection and failover are suspended", func(c *Core, _ *master) { c.tilt, c.tiltAt = true, c.now.Mono }},
-		{VerdictSuspected, "SDOWN for 3.00 s; reported down by 1 of 3 Sentinels, quorum is 2", seenDown},
-		{VerdictMaintenance, "ODOWN for 2.00 s; in maintenance for another 60 s (not effective: 2 of 3 Sentinels have not acknowledged it and can fail over)", func(c *Core, m *master) { odown(c, m); m.maintained = c.now.Mono + time.Minute }},
-		{VerdictHeld, "ODOWN for 2.00 s; failover blocked: failover-limit reached (1 failover within 60 s); run `SENTINEL ACK mm` to resume", func(c *Core, m *master) {
+		{status.VerdictNotReady, "up; not ready to fail over: no replica can be promoted: 10.0.0.2:7000: disconnected", func(*Core, *master) {}},
+		{status.VerdictNotReady, "up; not ready to fail over: no replica can be promoted: no replicas are known", func(_ *Core, m *master) { m.replicas = nil }},
+		{status.VerdictNotReady, "up; not ready to fail over: in maintenance for another 60 s (not effective: 2 of 3 Sentinels have not acknowledged it and can fail over)", func(c *Core, m *master) { m.maintained = c.now.Mono + time.Minute }},
+		{status.VerdictNotReady, "up; not ready to fail over: a configuration file write has stalled", func(c *Core, _ *master) { c.disk.sick = true }},
+		{status.VerdictNotReady, "up; not ready to fail over: 1 of 3 Sentinels usable, 2 needed", func(_ *Core, m *master) { m.peers[0].sdown, m.peers[1].sdown = true, true }},
+		{status.VerdictTilt, "TILT for 0.0 ms of 30 s: failure detection and failover are suspended", func(c *Core, _ *master) { c.tilt, c.tiltAt = true, c.now.Mono }},
+		{status.VerdictSuspected, "SDOWN for 3.00 s; reported down by 1 of 3 Sentinels, quorum is 2", seenDown},
+		{status.VerdictMaintenance, "ODOWN for 2.00 s; in maintenance for another 60 s (not effective: 2 of 3 Sentinels have not acknowledged it and can fail over)", func(c *Core, m *master) { odown(c, m); m.maintained = c.now.Mono + time.Minute }},
+		{status.VerdictHeld, "ODOWN for 2.00 s; failover blocked: failover-limit reached (1 failover within 60 s); run `SENTINEL ACK mm` to resume", func(c *Core, m *master) {
 			odown(c, m)
 			m.options.FailoverLimit, m.switches = conf.FailoverLimit{Most: 1, Within: time.Minute}, []time.Duration{c.now.Mono}
 		}},
-		{VerdictNoMajority, "ODOWN for 2.00 s; 1 of 3 Sentinels usable, 2 needed", func(c *Core, m *master) { odown(c, m); m.peers[0].sdown, m.peers[1].sdown = true, true }},
-		{VerdictYielded, "ODOWN for 2.00 s; voted for 10.0.0.3:26379 in epoch 7, vote lock expires in 2.00 s", func(c *Core, m *master) {
+		{status.VerdictNoMajority, "ODOWN for 2.00 s; 1 of 3 Sentinels usable, 2 needed", func(c *Core, m *master) { odown(c, m); m.peers[0].sdown, m.peers[1].sdown = true, true }},
+		{status.VerdictYielded, "ODOWN for 2.00 s; voted for 10.0.0.3:26379 in epoch 7, vote lock expires in 2.00 s", func(c *Core, m *master) {
 			odown(c, m)
 			m.ballot.Answer(c.now.Mono, quorum.Ask{Epoch: 7, Candidate: quorum.RunID(peerID(0)), Known: true}, c.standing(m))
 			m.ballot.Written(c.now.Mono, 7)
 		}},
-		{VerdictNoReplica, "ODOWN for 2.00 s; no replica can be promoted: 10.0.0.2:7000: disconnected", odown},
-		{VerdictDiscovering, "ODOWN for 2.00 s; this Sentinel has just started and can start an election in 5.00 s", func(c *Core, m *master) {
+		{status.VerdictNoReplica, "ODOWN for 2.00 s; no replica can be promoted: 10.0.0.2:7000: disconnected", odown},
+		{status.VerdictDiscovering, "ODOWN for 2.00 s; this Sentinel has just started and can start an election in 5.00 s", func(c *Core, m *master) {
 			good(c, m)
 			c.votingSuspended.until = c.now.Mono + 5*time.Second
 		}},
-		{VerdictPaused, "ODOWN for 2.00 s; the last attempt failed; retrying in 4.00 s", func(c *Core, m *master) {
+		{status.VerdictPaused, "ODOWN for 2.00 s; the last attempt failed; retrying in 4.00 s", func(c *Core, m *master) {
 			good(c, m)
 			m.election.attempts, m.election.pauseUntil = 1, c.now.Mono+4*time.Second
 		}},
-		{VerdictWaitingTurn, "ODOWN for 2.00 s; this Sentinel starts an election in 50 ms, delayed by 0 ranks", func(c *Core, m *master) {
+		{status.VerdictWaitingTurn, "ODOWN for 2.00 s; this Sentinel starts an election in 50 ms, delayed by 0 ranks", func(c *Core, m *master) {
 			good(c, m)
 			m.election.startAt = c.now.Mono + 50*time.Millisecond
 		}},
-		{VerdictVoting, "requesting votes in epoch 9: 1 of 3, 2 needed", func(_ *Core, m *master) { m.failover = failover{state: stateWaitStart, epoch: 9} }},
-		{VerdictPromoting, "selecting a replica in epoch 9", func(_ *Core, m *master) { m.failover = failover{state: stateSelectSlave, epoch: 9} }},
-		{VerdictPromoting, "promoting 10.0.0.2:7000 in epoch 9", func(_ *Core, m *master) {
+		{status.VerdictVoting, "requesting votes in epoch 9: 1 of 3, 2 needed", func(_ *Core, m *master) { m.failover = failover{state: stateWaitStart, epoch: 9} }},
+		{status.VerdictPromoting, "selecting a replica in epoch 9", func(_ *Core, m *master) { m.failover = failover{state: stateSelectSlave, epoch: 9} }},
+		{status.VerdictPromoting, "promoting 10.0.0.2:7000 in epoch 9", func(_ *Core, m *master) {
 			m.failover = failover{state: stateWaitPromotion, epoch: 9, promoted: m.replicas[0]}
 		}},
-		{VerdictReconfiguring, "10.0.0.2:7000 has been the master for 0.0 ms; 0 of 1 replica reconfigured", func(c *Core, m *master) {
+		{status.VerdictReconfiguring, "10.0.0.2:7000 has been the master for 0.0 ms; 0 of 1 replica reconfigured", func(c *Core, m *master) {
 			m.failover = failover{state: stateReconfSlaves, epoch: 9, promoted: m.replicas[0]}
 			m.lastPromotion.at = c.now.Mono
 		}},
-		{VerdictDisputed, "Sentinels announce different masters for config epoch 0", func(c *Core, m *master) {
+		{status.VerdictDisputed, "Sentinels announce different masters for config epoch 0", func(c *Core, m *master) {
 			m.disputed, m.peers[0].disputeAt = c.now.Mono, c.now.Mono
 		}},
 	} {
@@ -164,6 +165,6 @@ func TestSpansForPeople(t *testing.T) {
 		"0.0 ms": 0, "8.9 ms": 8900 * time.Microsecond, "108 ms": 108 * time.Millisecond, "1.07 s": 1070 * time.Millisecond,
 		"42 s": 42 * time.Second, "4 min": 4 * time.Minute, "3 h": 3 * time.Hour, "5 days": 121 * time.Hour,
 	} {
-		require.Equal(t, want, Lasting(d))
+		require.Equal(t, want, status.Lasting(d))
 	}
 }

@@ -6,79 +6,80 @@ import (
 
 	"gosentinel/internal/base/plural"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/status"
 )
 
 // verdict is the first thing that is to be said of m, and the sentence that says
 // it.
 //
 // Rule: O-31.
-func (c *Core) verdict(m *master) (Verdict, string) {
+func (c *Core) verdict(m *master) (status.Verdict, string) {
 	verdict, sentence := c.stateVerdict(m)
 	return verdict, c.withTLSCause(m, c.withRootCause(m, sentence))
 }
 
-func (c *Core) stateVerdict(m *master) (Verdict, string) {
+func (c *Core) stateVerdict(m *master) (status.Verdict, string) {
 	switch f := &m.failover; {
 	case c.tilt:
-		return VerdictTilt, fmt.Sprintf("TILT for %s of %s: failure detection and failover are suspended", Lasting(c.now.Mono-c.tiltAt), Lasting(c.params.tiltPeriod))
+		return status.VerdictTilt, fmt.Sprintf("TILT for %s of %s: failure detection and failover are suspended", status.Lasting(c.now.Mono-c.tiltAt), status.Lasting(c.params.tiltPeriod))
 	case m.changesMembers():
-		return VerdictVoting, fmt.Sprintf("up; the Sentinels are agreeing on the members of the synchronous group in epoch %d", f.epoch)
+		return status.VerdictVoting, fmt.Sprintf("up; the Sentinels are agreeing on the members of the synchronous group in epoch %d", f.epoch)
 	case f.state >= stateReconfSlaves:
 		done, all := m.followers()
-		return VerdictReconfiguring, fmt.Sprintf("%s has been the master for %s; %d of %s reconfigured", c.replicaName(m.current()), Lasting(c.now.Mono-m.lastPromotion.at), done, plural.Count(all, "replica"))
+		return status.VerdictReconfiguring, fmt.Sprintf("%s has been the master for %s; %d of %s reconfigured", c.replicaName(m.current()), status.Lasting(c.now.Mono-m.lastPromotion.at), done, plural.Count(all, "replica"))
 	case f.promoted != nil:
-		return VerdictPromoting, fmt.Sprintf("promoting %s in epoch %d", f.promoted.name, f.epoch)
+		return status.VerdictPromoting, fmt.Sprintf("promoting %s in epoch %d", f.promoted.name, f.epoch)
 	case f.state >= stateSelectSlave:
-		return VerdictPromoting, fmt.Sprintf("selecting a replica in epoch %d", f.epoch)
+		return status.VerdictPromoting, fmt.Sprintf("selecting a replica in epoch %d", f.epoch)
 	case f.state == stateWaitStart:
 		voters := max(f.voters, m.voters())
-		return VerdictVoting, fmt.Sprintf("requesting votes in epoch %d: %d of %d, %d needed", f.epoch, m.votes(), voters, quorum.Need(voters, m.options.Quorum))
+		return status.VerdictVoting, fmt.Sprintf("requesting votes in epoch %d: %d of %d, %d needed", f.epoch, m.votes(), voters, quorum.Need(voters, m.options.Quorum))
 	case m.disputed != never && m.stillDisputed():
-		return VerdictDisputed, fmt.Sprintf("Sentinels announce different masters for config epoch %d", m.configEpoch)
+		return status.VerdictDisputed, fmt.Sprintf("Sentinels announce different masters for config epoch %d", m.configEpoch)
 	case m.odown:
 		return c.verdictOfOutage(m)
 	case m.sdown:
-		return VerdictSuspected, fmt.Sprintf("SDOWN for %s; reported down by %d of %s, quorum is %d", Lasting(c.now.Mono-m.sdownSince), c.agreeing(m), plural.Count(m.voters(), "Sentinel"), m.options.Quorum)
+		return status.VerdictSuspected, fmt.Sprintf("SDOWN for %s; reported down by %d of %s, quorum is %d", status.Lasting(c.now.Mono-m.sdownSince), c.agreeing(m), plural.Count(m.voters(), "Sentinel"), m.options.Quorum)
 	}
 	if why := cmp.Or(m.impairment(), c.unreachable(m), c.syncImpairment(m)); why != "" {
-		return VerdictNotReady, why
+		return status.VerdictNotReady, why
 	}
 	if m.usesLeases() && c.usable(m) < quorum.Majority(m.voters()) {
-		return VerdictNotReady, "the proxies cannot write, and no failover is possible: " + c.notReady(m)
+		return status.VerdictNotReady, "the proxies cannot write, and no failover is possible: " + c.notReady(m)
 	}
 	if why := c.notReady(m); why != "" {
-		return VerdictNotReady, "up; not ready to fail over: " + why
+		return status.VerdictNotReady, "up; not ready to fail over: " + why
 	}
-	return VerdictReady, "up, ready to fail over to " + c.replicaName(c.decision(m).chosen().addr)
+	return status.VerdictReady, "up, ready to fail over to " + c.replicaName(c.decision(m).chosen().addr)
 }
 
 // verdictOfOutage says why there is no attempt of ours, though all agree that m is
 // down.
-func (c *Core) verdictOfOutage(m *master) (Verdict, string) {
-	down := "ODOWN for " + Lasting(c.now.Mono-m.odownSince) + "; "
+func (c *Core) verdictOfOutage(m *master) (status.Verdict, string) {
+	down := "ODOWN for " + status.Lasting(c.now.Mono-m.odownSince) + "; "
 	now, usable, need := c.now.Mono, c.usable(m), quorum.Need(m.voters(), m.options.Quorum)
 	b, el := &m.ballot, &m.election
 	switch {
 	case c.isHeldByMaintenance(m):
-		return VerdictMaintenance, down + c.heldBy(m)
+		return status.VerdictMaintenance, down + c.heldBy(m)
 	case c.heldBy(m) != "":
-		return VerdictHeld, down + "failover blocked: " + c.heldBy(m)
+		return status.VerdictHeld, down + "failover blocked: " + c.heldBy(m)
 	case usable < need:
-		return VerdictNoMajority, fmt.Sprintf("%s%d of %s usable, %d needed", down, usable, plural.Count(m.voters(), "Sentinel"), need)
+		return status.VerdictNoMajority, fmt.Sprintf("%s%d of %s usable, %d needed", down, usable, plural.Count(m.voters(), "Sentinel"), need)
 	case b.Unfinished(m.configEpoch) && b.Vote != c.self() && b.LockEnd(c.standing(m)) > now:
-		return VerdictYielded, fmt.Sprintf("%svoted for %s in epoch %d, vote lock expires in %s", down, c.candidateName(m, b.Vote), b.Epoch, Lasting(b.LockEnd(c.standing(m))-now))
+		return status.VerdictYielded, fmt.Sprintf("%svoted for %s in epoch %d, vote lock expires in %s", down, c.candidateName(m, b.Vote), b.Epoch, status.Lasting(b.LockEnd(c.standing(m))-now))
 	case m.synchronous() && !c.anyEligible(m):
-		return VerdictNoReplica, down + "synchronous mode blocks the failover: " + c.syncFailoverBlocked(m).cause
+		return status.VerdictNoReplica, down + "synchronous mode blocks the failover: " + c.syncFailoverBlocked(m).cause
 	case !c.anyEligible(m) && c.decision(m).Reason != "":
-		return VerdictNoReplica, down + "waiting: " + c.waitText(c.decision(m))
+		return status.VerdictNoReplica, down + "waiting: " + c.waitText(c.decision(m))
 	case !c.anyEligible(m):
-		return VerdictNoReplica, down + "no replica can be promoted: " + c.rejections(m)
+		return status.VerdictNoReplica, down + "no replica can be promoted: " + c.rejections(m)
 	case max(c.discoveryEnd(m), c.votingSuspended.until) > now:
-		return VerdictDiscovering, fmt.Sprintf("%sthis Sentinel has just started and can start an election in %s", down, Lasting(max(c.discoveryEnd(m), c.votingSuspended.until)-now))
+		return status.VerdictDiscovering, fmt.Sprintf("%sthis Sentinel has just started and can start an election in %s", down, status.Lasting(max(c.discoveryEnd(m), c.votingSuspended.until)-now))
 	case el.attempts > 0 && el.pauseUntil > now:
-		return VerdictPaused, fmt.Sprintf("%sthe last attempt failed; retrying in %s", down, Lasting(el.pauseUntil-now))
+		return status.VerdictPaused, fmt.Sprintf("%sthe last attempt failed; retrying in %s", down, status.Lasting(el.pauseUntil-now))
 	}
-	return VerdictWaitingTurn, fmt.Sprintf("%sthis Sentinel starts an election %s, delayed by %s", down, c.startText(m), plural.Count(c.rank(m)+c.schedule(m).Penalty, "rank"))
+	return status.VerdictWaitingTurn, fmt.Sprintf("%sthis Sentinel starts an election %s, delayed by %s", down, c.startText(m), plural.Count(c.rank(m)+c.schedule(m).Penalty, "rank"))
 }
 
 // startText says when an attempt of ours begins.
@@ -89,7 +90,7 @@ func (c *Core) startText(m *master) string {
 	case at <= c.now.Mono:
 		return "now"
 	default:
-		return "in " + Lasting(at-c.now.Mono)
+		return "in " + status.Lasting(at-c.now.Mono)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"gosentinel/internal/wire/reply"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/status"
 )
 
 // This file moves the master back to a preferred server, with the coordinated failover that an operator
@@ -298,16 +299,16 @@ func (c *Core) priorityReply(l *link, m *master, v resp.Value) {
 }
 
 // failback says when the master will move back, or why it will not.
-func (e explainer) failback() []Reason {
+func (e explainer) failback() []status.Reason {
 	c, m := e.c, e.m
 	if m.options.FailbackAfter == 0 {
 		return nil
 	}
-	r := Reason{Code: "failback", OK: Neutral, Rule: "G-99"}
+	r := status.Reason{Code: "failback", OK: status.Neutral, Rule: "G-99"}
 	target := c.failbackTarget(m)
 	if target == nil {
 		r.Text = "no failback, because " + c.whyNoFailbackTarget(m)
-		return []Reason{r}
+		return []status.Reason{r}
 	}
 	obstacle, wait := c.decideFailback(m, target)
 	r.Data = facts("target", target.name, "wait_ms", max(wait, 0), "attempts", m.failback.attempts)
@@ -319,12 +320,12 @@ func (e explainer) failback() []Reason {
 	case wait <= 0:
 		r.Text = "failback to " + target.name + " is due now"
 	default:
-		r.Text = fmt.Sprintf("failback to %s in %s, if it stays in sync", target.name, Lasting(wait))
+		r.Text = fmt.Sprintf("failback to %s in %s, if it stays in sync", target.name, status.Lasting(wait))
 	}
 	if m.failback.attempts > 0 {
 		r.Text += "; earlier failbacks have extended the wait"
 	}
-	return []Reason{r}
+	return []status.Reason{r}
 }
 
 func (c *Core) whyNoFailbackTarget(m *master) string {

@@ -5,6 +5,7 @@ import (
 
 	"gosentinel/internal/base/invariant"
 	"gosentinel/replication"
+	"gosentinel/sentinel/status"
 )
 
 // saySwitch tells that clients have to go elsewhere.
@@ -72,7 +73,7 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 	c.bindName(&m.instance)
 	c.reindex(m, old)
 	c.becomeMaster(m, taken, &promoted)
-	m.switched = switched{at: c.now.Mono, wall: Moment(c.now.Wall), by: by, count: m.switched.count + 1}
+	m.switched = switched{at: c.now.Mono, wall: status.Moment(c.now.Wall), by: by, count: m.switched.count + 1}
 	if isMissed {
 		m.switched.wall = 0
 	}

@@ -13,6 +13,7 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/status"
 )
 
 const (
@@ -187,7 +188,7 @@ func (c *Core) appendTo(found *diagnose.List) addFinding {
 func (c *Core) findGroup(m *master, add addFinding) {
 	e := c.connectionError(&m.instance)
 	neverReached := e != nil && e.NeverReplied
-	reportedElsewhere := neverReached && (e.Fault == FaultLocal || e.Fault == FaultTLS)
+	reportedElsewhere := neverReached && (e.Fault == status.FaultLocal || e.Fault == status.FaultTLS)
 	if neverReached && !reportedElsewhere {
 		add(diagnose.CodeNeverReached, &m.instance, "%s", e.Summary()).About(e.Address).Advise("It has not replied since monitoring began: %s", e.Advice)
 	}

@@ -8,6 +8,7 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/status"
 )
 
 // ProxyService is the input that says whether an embedded proxy serves its clients. It only causes a
@@ -31,17 +32,6 @@ type ProxyService struct {
 }
 
 func (ProxyService) isInput() {}
-
-// ProxyDetail is an embedded proxy on one of a group's hosts.
-type ProxyDetail struct {
-	ID string `json:"id"`
-	// Address is "" if it is unknown, or if the proxy listens only on Unix sockets.
-	Address string `json:"address,omitempty"`
-	// Sentinel is the address of the peer that runs it, and "" for this Sentinel.
-	Sentinel string `json:"sentinel,omitempty"`
-	// Error says why it does not serve, or is "".
-	Error string `json:"error,omitempty"`
-}
 
 func (c *Core) noteProxyService(in ProxyService) {
 	c.proxies = slices.DeleteFunc(c.proxies, func(p ProxyService) bool { return p.ID == in.ID })
@@ -96,10 +86,10 @@ func (c *Core) findFailingProxies(i *instance, host string, proxies []ProxyServi
 	}
 }
 
-func (c *Core) proxyDetails(m *master) (all []ProxyDetail) {
-	c.eachHost(m, func(i *instance, host string, status hostStatus) {
-		for _, p := range status.Proxies {
-			detail := ProxyDetail{ID: p.ID, Error: p.Cause}
+func (c *Core) proxyDetails(m *master) (all []status.ProxyDetail) {
+	c.eachHost(m, func(i *instance, host string, s hostStatus) {
+		for _, p := range s.Proxies {
+			detail := status.ProxyDetail{ID: p.ID, Error: p.Cause}
 			if host != "" && p.Port != 0 {
 				detail.Address = replication.Join(host, p.Port)
 			}

@@ -6,6 +6,7 @@ import (
 	"gosentinel/internal/rules/advice"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/status"
 )
 
 // Lost redundancy is measured against the servers and Sentinels that the group is known to have, not
@@ -34,15 +35,15 @@ func (c *Core) findLostRedundancy(m *master, add addFinding) {
 // Rule: O-142.
 func (c *Core) stepForDown(i *instance) string {
 	failure := c.connectionError(i)
-	if failure != nil && failure.Fault.isErrorReply() {
+	if failure != nil && failure.Fault.IsErrorReply() {
 		return "It is running, but replies with an error; " + failure.Advice
 	}
 	absence := advice.Absence{Group: c.advised(i.of), Host: i.addr.Shown(c.announceHostnames)}
 	switch {
 	case failure == nil:
-	case failure.Fault == FaultRefused:
+	case failure.Fault == status.FaultRefused:
 		absence.Contact = advice.Refused
-	case failure.Fault == FaultNetwork:
+	case failure.Fault == status.FaultNetwork:
 		absence.Contact = advice.NoRoute
 	default:
 		return "To repair it, " + failure.Advice
@@ -71,11 +72,11 @@ func (c *Core) hasBrokenLink(r *replica) bool {
 }
 
 // lostSpare returns a replica whose absence leaves a synchronous group without a spare member, or nil.
-func (c *Core) lostSpare(m *master, members []SyncMember) *replica {
+func (c *Core) lostSpare(m *master, members []status.SyncMember) *replica {
 	var absent *replica
 	valid := 0
 	for _, r := range m.replicas {
-		isValid := slices.ContainsFunc(members, func(member SyncMember) bool { return member.RunID == r.runID && member.Valid() })
+		isValid := slices.ContainsFunc(members, func(member status.SyncMember) bool { return member.RunID == r.runID && member.Valid() })
 		switch {
 		case isValid:
 			valid++

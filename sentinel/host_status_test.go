@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"gosentinel/internal/rules/service"
+	"gosentinel/sentinel/status"
 
 	"github.com/stretchr/testify/require"
 )
@@ -16,8 +17,8 @@ func TestPeersReportTheirOwnProblems(t *testing.T) {
 	r.knowSettings()
 	m := r.c.clusters[0].shards[0]
 	p := m.peers[0]
-	report := func(p *peer, status string) string {
-		return r.line("SENTINEL", "ACK", m.name, hostWord, p.runID, status)
+	report := func(p *peer, s string) string {
+		return r.line("SENTINEL", "ACK", m.name, hostWord, p.runID, s)
 	}
 	problems := func() (all []string) {
 		for _, f := range r.c.overview(m).Problems {
@@ -33,7 +34,7 @@ func TestPeersReportTheirOwnProblems(t *testing.T) {
 	name := r.c.replicaName(p.addr)
 	require.Equal(t, []string{"proxy-error " + p.addr.IP + ":6380", "not-saved " + name}, problems())
 	require.Equal(t, 1, r.c.impairedHosts(m))
-	require.Equal(t, []ProxyDetail{{ID: "app", Address: p.addr.IP + ":6380", Sentinel: name, Error: "it is full"}}, r.c.proxyDetails(m))
+	require.Equal(t, []status.ProxyDetail{{ID: "app", Address: p.addr.IP + ":6380", Sentinel: name, Error: "it is full"}}, r.c.proxyDetails(m))
 	require.False(t, r.c.allProxiesFail(m), "one host of three")
 
 	r.step(ProxyService{ID: "app", Name: "drx", Port: 6380, Cause: "it is full"})

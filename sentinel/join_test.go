@@ -7,6 +7,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/replication"
+	"gosentinel/sentinel/status"
 )
 
 // joiner is a Sentinel with both scripts, the settings of the Helm chart and no state.
@@ -46,7 +47,7 @@ func TestOnlyAJoiningSentinelLearnsTheMasterQuietly(t *testing.T) {
 			tc.before(r, m)
 			require.Contains(t, r.hear(helloOf(0, 2, "10.0.0.2,6379", 2)), "+switch-master mm 10.0.0.1 6379 10.0.0.2 6379")
 			require.True(t, tc.failover || m.switched.wall == 0, "joining is no switch") // TestMissedSwitchHasNoTime has the other cases
-			require.Equal(t, tc.failover, m.failovers != FailoverCounts{})
+			require.Equal(t, tc.failover, m.failovers != status.FailoverCounts{})
 			require.Equal(t, tc.failover, len(r.c.scripts.queue) > 0)
 			require.Equal(t, len(r.c.scripts.queue), r.c.scripts.running, "no script is held")
 			require.Nil(t, m.openReport)

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/status"
 )
 
 // lagRig is a master that is written at lagRate, with one replica. Both reply to INFO when the core queries them.
@@ -34,7 +35,7 @@ func newLagRig(t *testing.T) *lagRig {
 func (r *lagRig) written() int64 { return int64(r.c.now.Mono-r.start) * lagRate / int64(time.Second) }
 
 // run advances the clock and calls each after every tenth of a second.
-func (r *lagRig) run(d time.Duration, each func(d Detail)) {
+func (r *lagRig) run(d time.Duration, each func(d status.Detail)) {
 	for range d / (100 * time.Millisecond) {
 		r.c.now.Mono += 100 * time.Millisecond
 		// The replica comes first, so its reply to a query that the master's reply triggers takes one step.
@@ -60,7 +61,7 @@ func (r *lagRig) run(d time.Duration, each func(d Detail)) {
 func TestCurrentReplicaHasNoLagUnderLoad(t *testing.T) {
 	r := newLagRig(t)
 	r.run(11*time.Second, nil)
-	r.run(30*time.Second, func(d Detail) {
+	r.run(30*time.Second, func(d status.Detail) {
 		require.Zero(t, *d.ReplicaList[0].LagBytes)
 		require.Equal(t, 1, d.Promotable, d.ReplicaList[0].Because)
 		require.Zero(t, *d.LagBytes)
@@ -88,13 +89,13 @@ func TestRealLagIsReportedUntilItEnds(t *testing.T) {
 			r.run(15*time.Second, nil)
 			fault(r)
 			r.run(12*time.Second, nil)
-			r.run(20*time.Second, func(d Detail) {
+			r.run(20*time.Second, func(d status.Detail) {
 				require.GreaterOrEqual(t, *d.ReplicaList[0].LagBytes, int64(lagRate*4/10))
 				require.Zero(t, d.Promotable)
 			})
 			r.applied, r.frozen = func(written int64) int64 { return written }, false
 			r.run(1500*time.Millisecond, nil)
-			r.run(time.Second, func(d Detail) { require.Zero(t, *d.ReplicaList[0].LagBytes) })
+			r.run(time.Second, func(d status.Detail) { require.Zero(t, *d.ReplicaList[0].LagBytes) })
 		})
 	}
 }

@@ -6,24 +6,7 @@ import (
 	"time"
 
 	"gosentinel/internal/wire/resp"
-)
-
-// ConnectionFault is the class of a connection error.
-//
-// Rule: O-31a.
-type ConnectionFault string
-
-// The classes of connection errors.
-const (
-	FaultDNS       ConnectionFault = "dns"       // the host name has never resolved
-	FaultRefused   ConnectionFault = "refused"   // the port is closed
-	FaultNetwork   ConnectionFault = "network"   // connecting timed out, or there is no route
-	FaultLocal     ConnectionFault = "local"     // this process lacks descriptors, ports or memory
-	FaultTLS       ConnectionFault = "tls"       // TLS settings or certificates are known to be the cause
-	FaultClosed    ConnectionFault = "closed"    // the connection ended before the first reply
-	FaultProtected ConnectionFault = "protected" // the server is in protected mode
-	FaultAuth      ConnectionFault = "auth"      // the password is wrong or missing
-	FaultReply     ConnectionFault = "reply"     // the server replies with another error
+	"gosentinel/sentinel/status"
 )
 
 // failurePersistsAfter is how far apart two errors must be, with no valid reply between them, to be
@@ -35,7 +18,7 @@ const failurePersistsAfter = 2 * time.Second
 //
 // Rule: O-31a.
 type linkFailure struct {
-	fault       ConnectionFault
+	fault       status.ConnectionFault
 	text        string
 	first, last time.Duration // the first and the last error since the last valid reply
 	logged      bool
@@ -46,12 +29,7 @@ func (f *linkFailure) persists() bool { return f.last-f.first >= failurePersists
 
 // beforeConnecting reports whether the error ended an attempt to connect.
 func (f *linkFailure) beforeConnecting() bool {
-	return f.fault == FaultRefused || f.fault == FaultNetwork || f.fault == FaultLocal
-}
-
-// isErrorReply reports whether the fault shows that the server is running.
-func (f ConnectionFault) isErrorReply() bool {
-	return f == FaultProtected || f == FaultAuth || f == FaultReply
+	return f.fault == status.FaultRefused || f.fault == status.FaultNetwork || f.fault == status.FaultLocal
 }
 
 // neverReplied reports whether l has had no valid PING reply. Its lastOK is then the time at which
@@ -64,7 +42,7 @@ func (l *link) neverReplied() bool { return l.wellAt == 0 }
 // Rule: O-31a.
 func (c *Core) unresponsiveFor(l *link) time.Duration {
 	fault := l.failure.fault
-	hasFailed := fault != "" && fault != FaultLocal && !fault.isErrorReply()
+	hasFailed := fault != "" && fault != status.FaultLocal && !fault.IsErrorReply()
 	// A new connection with TLS needs up to four round trips for its first reply.
 	allowed := time.Second + 4*l.rtt
 	if l.neverReplied() {
@@ -82,13 +60,13 @@ func (c *Core) unresponsiveFor(l *link) time.Duration {
 // rejectsWrites reports whether the error is MISCONF. Unlike BUSY and NOAUTH, it does not apply to INFO.
 func (l *link) rejectsWrites() bool { return strings.HasPrefix(l.failure.text, "MISCONF") }
 
-func (c *Core) recordFailure(l *link, fault ConnectionFault, text string) {
+func (c *Core) recordFailure(l *link, fault status.ConnectionFault, text string) {
 	f := &l.failure
 	if f.fault == "" {
 		f.first = c.now.Mono
 	}
 	f.fault, f.text, f.last = fault, text, c.now.Mono
-	if fault.isErrorReply() {
+	if fault.IsErrorReply() {
 		l.errorReplyAt = c.now.Mono
 		c.touch(l.users[0]) // a master, which shares no link, may need INFO sooner
 	}
@@ -103,7 +81,7 @@ func (c *Core) recordConnectionEnd(cn *conn, in LinkDown) {
 	l := cn.link
 	if in.Reason == handshakeTimeout {
 		// Without TLS, a hung server has an open connection and no error. It gets the same diagnosis with TLS.
-		if !l.failure.fault.isErrorReply() {
+		if !l.failure.fault.IsErrorReply() {
 			l.failure = linkFailure{}
 		}
 		return
@@ -111,7 +89,7 @@ func (c *Core) recordConnectionEnd(cn *conn, in LinkDown) {
 	c.recordFailure(l, faultOf(cn, in), plainReason(in.Reason))
 	// The other faults have complaints of their own, and +sdown reports the loss of a working instance.
 	f := &l.failure
-	unreachable := f.fault == FaultRefused || f.fault == FaultNetwork
+	unreachable := f.fault == status.FaultRefused || f.fault == status.FaultNetwork
 	neverReachedMaster := l.users[0].kind == kindMaster && l.neverReplied()
 	if unreachable && neverReachedMaster && f.persists() && !f.logged {
 		f.logged = true
@@ -119,18 +97,18 @@ func (c *Core) recordConnectionEnd(cn *conn, in LinkDown) {
 	}
 }
 
-func faultOf(cn *conn, in LinkDown) ConnectionFault {
+func faultOf(cn *conn, in LinkDown) status.ConnectionFault {
 	switch {
 	case in.Ours:
-		return FaultLocal
+		return status.FaultLocal
 	case in.Refused:
-		return FaultRefused
+		return status.FaultRefused
 	case strings.Contains(in.Reason, tlsWord):
-		return FaultTLS
+		return status.FaultTLS
 	case cn.state == connOpening && !strings.HasSuffix(in.Reason, inHandshake):
-		return FaultNetwork
+		return status.FaultNetwork
 	}
-	return FaultClosed
+	return status.FaultClosed
 }
 
 // recordConnected forgets an error that the new connection disproves.
@@ -155,15 +133,15 @@ func (c *Core) recordReply(cn *conn, kind sendKind, v *resp.Value) {
 	text := strings.TrimSuffix(firstSentence, ".")
 	switch {
 	case code == "DENIED":
-		c.recordFailure(l, FaultProtected, text)
+		c.recordFailure(l, status.FaultProtected, text)
 	case strings.HasPrefix(v.Str, tooManyClients):
-		c.recordFailure(l, FaultReply, text)
+		c.recordFailure(l, status.FaultReply, text)
 	case kind == sendAuth:
 		cn.authError = text
 	case kind != sendPing || code == "LOADING" || code == "MASTERDOWN":
 	case code == "NOAUTH":
-		c.recordFailure(l, FaultAuth, cmp.Or(cn.authError, text))
+		c.recordFailure(l, status.FaultAuth, cmp.Or(cn.authError, text))
 	default:
-		c.recordFailure(l, FaultReply, text)
+		c.recordFailure(l, status.FaultReply, text)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/status"
 )
 
 // CLIENT PAUSE WRITE blocks PUBLISH, and with it every later command on that connection: PING, INFO
@@ -170,6 +171,6 @@ func (c *Core) findPausedWrites(m *master, add addFinding) {
 		return
 	}
 	addr := c.replicaName(m.addr)
-	add(diagnose.CodeWritesPaused, &m.instance, "master %s has blocked writes for more than %s, as during CLIENT PAUSE", addr, Lasting(forgottenPause)).
+	add(diagnose.CodeWritesPaused, &m.instance, "master %s has blocked writes for more than %s, as during CLIENT PAUSE", addr, status.Lasting(forgottenPause)).
 		About(addr).Advise("If the pause is no longer needed, send CLIENT UNPAUSE to that server")
 }

@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/internal/rules/reach"
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/status"
 )
 
 // This file collects the evidence for unreachable-after, from which package reach decides.
@@ -226,10 +227,10 @@ func (c *Core) hostEvidence(m *master) (code, text string) {
 	l := m.link
 	switch {
 	case m.refusedEnd() <= c.now.Mono:
-		return "refused", fmt.Sprintf("its host has refused connections for %s, refused-after is %s", Lasting(c.now.Mono-l.refusedSince), Lasting(m.refusedAfter))
+		return "refused", fmt.Sprintf("its host has refused connections for %s, refused-after is %s", status.Lasting(c.now.Mono-l.refusedSince), status.Lasting(m.refusedAfter))
 	case m.isUnreachable():
 		return "unreachable", fmt.Sprintf("its host has not acknowledged TCP data for %s and has answered no new connection, unreachable-after is %s",
-			Lasting(c.now.Mono-l.reach.Since), Lasting(m.unreachableAfter))
+			status.Lasting(c.now.Mono-l.reach.Since), status.Lasting(m.unreachableAfter))
 	}
 	return "", ""
 }

@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/rules/health"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/status"
 )
 
 // master is a monitored master with all that is known around it.
@@ -56,7 +57,7 @@ type master struct {
 	failover      failover
 	retry         masterRetry
 	switched      switched
-	failovers     FailoverCounts
+	failovers     status.FailoverCounts
 	findings      findings
 	sync          syncState
 	openReport    *openReport   // of an outage or a change under way; nil = none
@@ -104,7 +105,7 @@ type master struct {
 // switched remembers the last change of address.
 type switched struct {
 	at    time.Duration // never = none
-	wall  Moment        // the system clock at that time; 0 = none
+	wall  status.Moment // the system clock at that time; 0 = none
 	by    string        // run id of the peer that announced it, "" = we did
 	count uint32        // how many there were
 }

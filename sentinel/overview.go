@@ -8,143 +8,20 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/status"
 )
 
-// Overview is one master at one moment, in figures: what lists, metrics and
-// checks of load balancers are made of.
-//
-// Rule: O-26.
-type Overview struct {
-	Name           string  `json:"name"`
-	Cluster        string  `json:"cluster,omitempty"` // only for a shard
-	State          string  `json:"state"`             // up, suspected, down, failing_over or tilt
-	Ready          bool    `json:"ready"`
-	Verdict        Verdict `json:"verdict"`
-	Why            string  `json:"why"`
-	NotReadyReason string  `json:"not_ready_reason,omitempty"` // why a failover could not succeed; only with VerdictNotReady
-	Address        string  `json:"address"`                    // host:port that clients are given
-	RunID          string  `json:"run_id,omitempty"`
-	Epoch          uint64  `json:"epoch"`
-	Replicas       int     `json:"replicas"`
-	Promotable     int     `json:"replicas_promotable"`
-	Sentinels      int     `json:"sentinels"` // known, ourselves included
-	Usable         int     `json:"sentinels_usable"`
-	Needed         int     `json:"needed"` // the larger of majority and quorum
-	Quorum         int     `json:"quorum"`
-	LastPongMS     int64   `json:"last_pong_ms"`
-	LagBytes       *int64  `json:"lag_bytes,omitempty"` // of the promotable replica that is furthest behind
-	SwitchedAt     Moment  `json:"switched_at,omitzero"`
-	Maintenance    bool    `json:"maintenance,omitempty"`
-	// MaintenanceIneffective is set during maintenance while the peers that have not
-	// acknowledged it can fail over.
-	MaintenanceIneffective bool `json:"maintenance_ineffective,omitempty"`
-	// Sync is nil while synchronous mode is off.
-	Sync *SyncStatus `json:"sync,omitempty"`
-	Reachability
-	// Resources are the master's. Health is nil if no server has a problem.
-	Resources *ServerResources `json:"resources,omitempty"`
-	Health    *ServerHealth    `json:"health,omitempty"`
-	// Problems is nil if no finding of the master is a problem. It does not affect Ready.
-	Problems Problems `json:"problems,omitempty"`
-	// Diagnosis groups the problems by cause. It is nil for a healthy group.
-	Diagnosis *Diagnosis `json:"diagnosis,omitempty"`
-	// SpareHosts is how many more hosts can fail while the group still recovers automatically.
-	SpareHosts int `json:"spare_hosts"`
-
-	SDown         bool   `json:"-"`
-	ODown         bool   `json:"-"`
-	Failing       bool   `json:"-"` // an attempt of ours is under way
-	OKReplicas    int    `json:"-"` // announced and not SDOWN
-	OKSentinels   int    `json:"-"` // not SDOWN, ourselves included
-	LeaderEpoch   uint64 `json:"-"` // of our last vote
-	DownAfterMS   int64  `json:"-"`
-	TimeoutMS     int64  `json:"-"` // failover-timeout
-	ParallelSyncs int    `json:"-"`
-	RTTMicros     int64  `json:"-"` // of PING, smoothed
-	Quorate       string `json:"-"` // the text of CKQUORUM, without a leading "-"
-	QuorateOK     bool   `json:"-"`
-
-	Failovers FailoverCounts `json:"-"`
-	Journal   JournalReach   `json:"-"`
-
-	Addr           replication.Addr `json:"-"` // Address, by both host name and IP
-	Voters         int              `json:"-"` // Sentinels that count toward the majority, including this one
-	PeersRejecting int              `json:"-"` // voters that reject this Sentinel's credentials
-	PeersAwaited   int              `json:"-"` // voters that have neither replied nor been found down yet
-	Recognition    Recognition      `json:"-"`
-}
-
-// Reachability is the state of this Sentinel's connection to a server or a peer.
-//
-// Rule: O-31a.
-type Reachability struct {
-	// NeverReplied means that the age of the last PING reply counts from the start of monitoring instead.
-	NeverReplied bool `json:"never_replied,omitempty"`
-	// ConnectionError is nil while the connection works, and after a transient error.
-	ConnectionError *ConnectionError `json:"connection_error,omitempty"`
-	// UnresponsiveMS is the time since the last reply. It is 0 without evidence of a failure.
-	UnresponsiveMS int64 `json:"unresponsive_ms,omitempty"`
-}
-
-func (c *Core) reachability(i *instance) Reachability {
-	return Reachability{NeverReplied: i.link.neverReplied(), ConnectionError: c.connectionError(i), UnresponsiveMS: ms(c.unresponsiveFor(i.link))}
-}
-
-// Detail is one master with all that is known around it.
-//
-// Rule: O-26.
-type Detail struct {
-	Overview
-	FailoverState string            `json:"failover_state,omitempty"`
-	Options       map[string]string `json:"options"` // as SENTINEL SET names them; no secrets
-	ReplicaList   []ReplicaDetail   `json:"replica_list"`
-	SentinelList  []PeerDetail      `json:"sentinel_list"`
-	Findings      []string          `json:"findings,omitempty"`
-	// FindingList has the same findings as Findings, with their levels and addresses.
-	FindingList []Finding `json:"finding_list,omitempty"`
-	// Proxies are the embedded ones of this Sentinel and of the peers that are up.
-	Proxies []ProxyDetail `json:"proxies,omitempty"`
-}
-
-// ReplicaDetail is one replica.
-type ReplicaDetail struct {
-	Standing
-	State     string           `json:"state"`            // up, suspected or disconnected
-	Follows   string           `json:"follows"`          // host:port, as it reports; "" = nobody, or unknown
-	LinkUp    bool             `json:"link_up"`          // to its master
-	LagBytes  *int64           `json:"lag_bytes"`        // null = unknown
-	Announced bool             `json:"announced"`        // it wants to be known to clients
-	Reconf    string           `json:"reconf,omitempty"` // how far it has come in following a new master: sent, inprog, done
-	Resources *ServerResources `json:"resources,omitempty"`
-	Reachability
-
-	Addr          replication.Addr `json:"-"` // Replica, by both host name and IP
-	FollowsMaster bool             `json:"-"` // Follows is the master, under any of its addresses
-}
-
-// PeerDetail is another Sentinel, as it watches this master with us.
-type PeerDetail struct {
-	Address    string `json:"address"`
-	RunID      string `json:"run_id"`
-	Kind       string `json:"kind"`  // gosentinel or original
-	State      string `json:"state"` // up, suspected or disconnected
-	PongAgeMS  int64  `json:"last_pong_ms"`
-	HelloAgeMS int64  `json:"hello_age_ms"`
-	SaysDown   bool   `json:"says_down"`
-	Vote       string `json:"vote,omitempty"` // the run id of its last vote that we know of
-	VoteEpoch  uint64 `json:"vote_epoch,omitempty"`
-	Counts     bool   `json:"counts"` // as a voter (E-6)
-	Flags      string `json:"-"`      // as SENTINEL SENTINELS has them
-	Reachability
+func (c *Core) reachability(i *instance) status.Reachability {
+	return status.Reachability{NeverReplied: i.link.neverReplied(), ConnectionError: c.connectionError(i), UnresponsiveMS: ms(c.unresponsiveFor(i.link))}
 }
 
 // Overviews gives some masters in figures: at most n, from the one at an index on,
 // in the order in which they came to be watched. It changes nothing.
 //
 // Rule: O-7.
-func (c *Core) Overviews(from, n int) []Overview {
+func (c *Core) Overviews(from, n int) []status.Overview {
 	masters := c.masters[min(from, len(c.masters)):min(from+n, len(c.masters))]
-	all := make([]Overview, len(masters))
+	all := make([]status.Overview, len(masters))
 	for i, m := range masters {
 		all[i] = c.overview(m)
 	}
@@ -154,18 +31,18 @@ func (c *Core) Overviews(from, n int) []Overview {
 // Overview gives one master in figures; false if there is none of that name.
 //
 // Rule: O-7.
-func (c *Core) Overview(name string) (Overview, bool) {
+func (c *Core) Overview(name string) (status.Overview, bool) {
 	m := c.byName[name]
 	if m == nil {
-		return Overview{}, false
+		return status.Overview{}, false
 	}
 	return c.overview(m), true
 }
 
-func (c *Core) overview(m *master) Overview {
+func (c *Core) overview(m *master) status.Overview {
 	verdict, why := c.verdict(m)
-	o := Overview{
-		Name: m.name, State: c.stateOf(m), Ready: verdict == VerdictReady, Verdict: verdict, Why: why,
+	o := status.Overview{
+		Name: m.name, State: c.stateOf(m), Ready: verdict == status.VerdictReady, Verdict: verdict, Why: why,
 		Address: c.replicaName(m.current()), RunID: m.currentInstance().runID, Epoch: uint64(m.configEpoch),
 		Replicas: len(m.replicas), Sentinels: len(m.peers) + 1, Usable: c.usable(m),
 		Needed: quorum.Need(m.voters(), m.options.Quorum), Quorum: m.options.Quorum,
@@ -182,11 +59,11 @@ func (c *Core) overview(m *master) Overview {
 	o.Recognition = m.recognition()
 	o.Sync = c.syncReport(m)
 	o.Reachability = c.reachability(m.currentInstance())
-	o.Resources, o.Health = m.currentInstance().resources(), HealthOf(c.serverProblems(m))
+	o.Resources, o.Health = m.currentInstance().resources(), status.HealthOf(c.serverProblems(m))
 	o.Problems = c.problems(append(c.findings(m), c.ownFindings()...))
 	o.Failovers = m.failovers
 	o.Journal = m.journalReach()
-	if verdict == VerdictNotReady {
+	if verdict == status.VerdictNotReady {
 		o.NotReadyReason = c.notReady(m)
 	}
 	d := c.decision(m)
@@ -213,16 +90,16 @@ func (c *Core) overview(m *master) Overview {
 	causes := o
 	if o.Problems.Has(diagnose.CodeHostLoss.String()) && m.shard.of.hasDownReplica() {
 		// That replica's shard reports the cause. Only the CLI, which sees all shards, can attach host-loss to it.
-		causes.Problems = ProblemsOf(slices.DeleteFunc(slices.Clone(o.Problems), func(f Finding) bool { return f.Code == diagnose.CodeHostLoss.String() }))
+		causes.Problems = status.ProblemsOf(slices.DeleteFunc(slices.Clone(o.Problems), func(f status.Finding) bool { return f.Code == diagnose.CodeHostLoss.String() }))
 	}
-	o.Diagnosis = causes.Diagnose(&Explanation{Service: service, Group: m.familyName(), Deployment: c.advised(m).Deployment, ConnectionErrors: c.connectionErrors(m)})
+	o.Diagnosis = causes.Diagnose(&status.Explanation{Service: service, Group: m.familyName(), Deployment: c.advised(m).Deployment, ConnectionErrors: c.connectionErrors(m)})
 	return o
 }
 
 // syncReport returns the state of synchronous mode, or nil while it is off.
 //
 // Rule: SY-14.
-func (c *Core) syncReport(m *master) *SyncStatus {
+func (c *Core) syncReport(m *master) *status.SyncStatus {
 	if !m.wantsSync() {
 		return nil
 	}
@@ -249,14 +126,14 @@ func (c *Core) stateOf(m *master) string {
 // of that name. It changes nothing.
 //
 // Rule: O-7.
-func (c *Core) Detail(name string) (Detail, bool) {
+func (c *Core) Detail(name string) (status.Detail, bool) {
 	m := c.byName[name]
 	if m == nil {
-		return Detail{}, false
+		return status.Detail{}, false
 	}
-	d := Detail{
+	d := status.Detail{
 		Overview: c.overview(m), Options: map[string]string{}, Proxies: c.proxyDetails(m),
-		ReplicaList: make([]ReplicaDetail, 0, len(m.replicas)), SentinelList: make([]PeerDetail, 0, len(m.peers)),
+		ReplicaList: make([]status.ReplicaDetail, 0, len(m.replicas)), SentinelList: make([]status.PeerDetail, 0, len(m.peers)),
 	}
 	if m.failover.state != stateNone {
 		d.FailoverState = m.failover.state.String()
@@ -272,7 +149,7 @@ func (c *Core) Detail(name string) (Detail, bool) {
 	standings := c.standings(m)
 	for i := range standings {
 		r := m.replicaNamed(standings[i].Replica)
-		x := ReplicaDetail{Standing: standings[i], State: r.condition(), LinkUp: r.info.LinkUp, Announced: r.isAnnounced(), Addr: r.addr.WithAlias("")}
+		x := status.ReplicaDetail{Standing: standings[i], State: r.condition(), LinkUp: r.info.LinkUp, Announced: r.isAnnounced(), Addr: r.addr.WithAlias("")}
 		x.Reachability = c.reachability(&r.instance)
 		x.Resources = r.resources()
 		x.FollowsMaster = r.role == replication.Replica && (r.followsAddr(m.current()) || m.currentInstance() == &m.instance && (m.serves(r) || c.followsAlias(m, r)))
@@ -297,8 +174,8 @@ func (c *Core) Detail(name string) (Detail, bool) {
 	return d, true
 }
 
-func (c *Core) peerDetail(p *peer) PeerDetail {
-	x := PeerDetail{
+func (c *Core) peerDetail(p *peer) status.PeerDetail {
+	x := status.PeerDetail{
 		Address: c.replicaName(p.addr), RunID: p.runID, Kind: "original", State: p.condition(),
 		PongAgeMS: ms(c.now.Mono - p.link.lastOK), HelloAgeMS: ms(c.now.Mono - p.heardAt), SaysDown: p.saysDown(c), Counts: p.counts(),
 	}

@@ -5,13 +5,15 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/sentinel/status"
 )
 
 // Rule: O-24a.
 func TestSwitchTimeIsConstant(t *testing.T) {
 	w := alone(t, 1)
 	m := w.promote()
-	want := Moment(w.now.Wall)
+	want := status.Moment(w.now.Wall)
 	require.Equal(t, 7000, m.addr.Port)
 
 	// The two clocks are rounded differently, and the wall clock can be set.
@@ -48,7 +50,7 @@ func TestFailedPromotionCountsWhileTheMasterIsDown(t *testing.T) {
 
 	w.c.tryNext(m, "it rejected the command")
 	require.True(t, m.sdown)
-	require.Equal(t, FailoverCounts{Failed: 1}, w.c.overview(m).Failovers)
+	require.Equal(t, status.FailoverCounts{Failed: 1}, w.c.overview(m).Failovers)
 }
 
 // Rule: O-24b.
@@ -80,7 +82,7 @@ func TestSwitchByAPeerOutdatesTheOwnDuration(t *testing.T) {
 	require.GreaterOrEqual(t, led.Duration, 40*time.Millisecond)
 
 	w.c.saySwitchHeard(m, endpointText{"10.0.0.1", 6379})
-	require.Equal(t, FailoverCounts{Switched: 2, Unplanned: 1, Measured: true, Duration: led.Duration}, w.c.overview(m).Failovers)
+	require.Equal(t, status.FailoverCounts{Switched: 2, Unplanned: 1, Measured: true, Duration: led.Duration}, w.c.overview(m).Failovers)
 }
 
 // The Sentinels also hold an election without an outage, to record a switch that a cluster has made.

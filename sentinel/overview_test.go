@@ -10,6 +10,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/replication"
+	"gosentinel/sentinel/status"
 )
 
 // What others look at has figures of all that is known, and no password.
@@ -50,7 +51,7 @@ func TestDetail(t *testing.T) {
 	one, ok := r.c.Overview("mm")
 	require.True(t, ok)
 	require.Equal(t, d.Overview, one)
-	require.Equal(t, []Overview{one}, r.c.Overviews(0, 5))
+	require.Equal(t, []status.Overview{one}, r.c.Overviews(0, 5))
 	require.Empty(t, r.c.Overviews(1, 5))
 	_, ok = r.c.Detail("none")
 	require.False(t, ok)

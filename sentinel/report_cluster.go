@@ -1,12 +1,10 @@
 package sentinel
 
-import "strings"
+import (
+	"strings"
 
-// causeCluster is the cause of a switch that a Redis Cluster made without a command from
-// a Sentinel. The Sentinels still hold an election, but only to record the new master.
-//
-// Rule: O-36.
-const causeCluster = "cluster"
+	"gosentinel/sentinel/status"
+)
 
 // HasCluster reports whether a Redis Cluster of that name is monitored.
 //
@@ -35,8 +33,8 @@ func (c *Core) reportClusterPromotion(m *master, r *replica) bool {
 	if x == nil || r == nil || r != c.successor(m) || !m.ofCluster() || x.mayHaveOrdered {
 		return false
 	}
-	if x.Cause != causeCluster {
-		x.Cause = causeCluster
+	if x.Cause != status.CauseCluster {
+		x.Cause = status.CauseCluster
 		c.mark(m, "cluster_promoted", r.name, "the cluster promoted %s; the Sentinels only record the new master", r.name)
 	}
 	return true

@@ -8,6 +8,7 @@ import (
 
 	"gosentinel/internal/base/plural"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/status"
 )
 
 // Bounds of a report.
@@ -25,7 +26,7 @@ const (
 
 // openReport is a report under way, with the moments that its phases are made of.
 type openReport struct {
-	Report
+	status.Report
 	began    time.Duration
 	sdown    time.Duration // never, as those below
 	odown    time.Duration
@@ -121,9 +122,9 @@ func (c *Core) openReport(m *master, cause string) *openReport {
 		return x
 	}
 	x = &openReport{began: c.now.Mono, sdown: never, odown: never, elected: never, proven: never, holdFrom: never}
-	x.Report = Report{
+	x.Report = status.Report{
 		ID: strconv.FormatInt(c.now.Wall, 10) + "-" + shortID(c.myID), Master: m.name, Cause: cause, Role: "observer", Result: "unfinished",
-		From: c.replicaName(m.addr), Began: Moment(c.now.Wall), Phases: map[string]int64{}, Synchronous: m.synchronous(),
+		From: c.replicaName(m.addr), Began: status.Moment(c.now.Wall), Phases: map[string]int64{}, Synchronous: m.synchronous(),
 		Startup: c.isJoining(m),
 	}
 	x.routine = (m.wantsSync() || m.peerWantsSync()) && m.disputed == never
@@ -141,7 +142,7 @@ func (c *Core) mark(m *master, code, who, format string, args ...any) {
 		x.Dropped++
 		return
 	}
-	x.Marks = append(x.Marks, Mark{At: micros(c.now.Mono - x.began), Code: code, Who: who, Text: fmt.Sprintf(format, args...)})
+	x.Marks = append(x.Marks, status.Mark{At: micros(c.now.Mono - x.began), Code: code, Who: who, Text: fmt.Sprintf(format, args...)})
 }
 
 // markEvent notes an event about a replica.
@@ -206,7 +207,7 @@ func (c *Core) endHold(m *master) {
 	if x := m.openReport; x != nil && x.holdFrom != never {
 		lasted := min(c.now.Mono, x.holdTill) - x.holdFrom
 		x.held, x.holdFrom = x.held+lasted, never
-		c.mark(m, "released", us, "the hold ended after %s", Lasting(lasted))
+		c.mark(m, "released", us, "the hold ended after %s", status.Lasting(lasted))
 	}
 }
 
@@ -218,8 +219,8 @@ func (c *Core) reportElection(m *master) {
 		}
 		if x.proven != never { // another switch has overruled that of the attempt before
 			x.proven, x.To = never, ""
-			delete(x.Phases, PhaseFirstReplica)
-			for _, phase := range Phases[3:] { // from promote_us on
+			delete(x.Phases, status.PhaseFirstReplica)
+			for _, phase := range status.Phases[3:] { // from promote_us on
 				delete(x.Phases, phase)
 			}
 		}
@@ -227,7 +228,7 @@ func (c *Core) reportElection(m *master) {
 		// Both are truncated together, so that the phases still add up.
 		x.Phases["elect_us"] = micros(c.now.Mono-since) - micros(x.held)
 		if x.held > 0 {
-			x.Phases[PhaseHeld] = micros(x.held)
+			x.Phases[status.PhaseHeld] = micros(x.held)
 		}
 	}
 	c.mark(m, "elected", us, "elected with %d of %s, %d needed", m.votes(), plural.Count(m.failover.voters, "vote"), m.need())
@@ -265,7 +266,7 @@ func (c *Core) reportVoice(m *master, p *peer, v quorum.VoteReply, epoch quorum.
 	if p.link.isGosentinel {
 		kind = "gosentinel"
 	}
-	x.Votes = append(x.Votes, CountedVote{
+	x.Votes = append(x.Votes, status.CountedVote{
 		Peer: c.replicaName(p.addr), RunID: p.runID, Kind: kind, Answered: micros(c.now.Mono - x.began), Voice: v.String(), Epoch: uint64(epoch),
 	})
 	c.mark(m, "answered", c.replicaName(p.addr), "vote reply from %s: %s", c.replicaName(p.addr), v)
@@ -280,7 +281,7 @@ func (c *Core) reportChoice(m *master, chosen string) {
 	if r := c.successor(m); r != nil && r.name == chosen && c.reportClusterPromotion(m, r) {
 		return // there was no choice to make
 	}
-	if x.Cause == causeCluster {
+	if x.Cause == status.CauseCluster {
 		x.Cause = "down" // the node that the cluster promoted has failed too
 	}
 	x.Candidates = c.standings(m)
@@ -323,7 +324,7 @@ func (c *Core) reportFirstReplica(m *master) {
 	if x := m.openReport; x != nil && x.proven != never {
 		if _, writable := x.Phases["writable_us"]; !writable {
 			x.Phases["writable_us"] = micros(c.now.Mono - x.outage())
-			x.Phases[PhaseFirstReplica] = x.Phases["writable_us"] - micros(x.proven-x.outage())
+			x.Phases[status.PhaseFirstReplica] = x.Phases["writable_us"] - micros(x.proven-x.outage())
 		}
 	}
 }
@@ -333,7 +334,7 @@ func (c *Core) reportFirstReplica(m *master) {
 //
 // Rule: O-122.
 func (c *Core) reportLoss(e *Event) {
-	loss := map[LogCode]string{LogSyncLossAccepted: LossAccepted, LogSyncColdStart: LossColdStart, LogBestCopyPromoted: LossBestCopy}[e.Code]
+	loss := map[LogCode]string{LogSyncLossAccepted: status.LossAccepted, LogSyncColdStart: status.LossColdStart, LogBestCopyPromoted: status.LossBestCopy}[e.Code]
 	if m := c.byName[e.Master]; loss != "" && m != nil {
 		x := c.openReport(m, "down")
 		x.Loss, x.handedIn = loss, true
@@ -388,7 +389,7 @@ func (c *Core) reportSwitch(m *master, to string, ours bool) {
 	}
 	x := c.openReport(m, "learnt")
 	switch {
-	case x.Cause == causeCluster:
+	case x.Cause == status.CauseCluster:
 		x.creditCluster()
 	case ours:
 		x.Role = "leader"
@@ -397,7 +398,7 @@ func (c *Core) reportSwitch(m *master, to string, ours bool) {
 	}
 	x.To, x.Epoch = to, uint64(m.configEpoch)
 	c.mark(m, "switched", us, "this Sentinel now returns %s as the master", to)
-	m.failovers.countSwitch(&x.Report)
+	m.failovers.CountSwitch(&x.Report)
 	c.closeReport(m, "switched")
 }
 
@@ -437,7 +438,7 @@ func (c *Core) reportAbandoned(m *master) {
 // closeReport ends m's report, if one is open, and hands it in.
 func (c *Core) closeReport(m *master, result string) {
 	if x := m.openReport; x != nil {
-		x.Result, x.Ended = result, x.Began+Moment(ms(c.now.Mono-x.began)) // whatever the clock on the wall did
+		x.Result, x.Ended = result, x.Began+status.Moment(ms(c.now.Mono-x.began)) // whatever the clock on the wall did
 		if m.openReport = nil; !x.onlyMembers() {
 			c.keepReport(x)
 		}

@@ -9,6 +9,7 @@ import (
 	"gosentinel/internal/rules/membership"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/status"
 )
 
 // This file turns the conditions that supervisors send with SENTINEL REGISTER into findings.
@@ -128,13 +129,13 @@ func (c *Core) findConditions(m *master, add addFinding) {
 		if i == nil {
 			i = &m.instance
 		}
-		address, cause := c.replicaName(condition.addr), Finding{Text: condition.text, Step: condition.step}.Cause()
+		address, cause := c.replicaName(condition.addr), status.Finding{Text: condition.text, Step: condition.step}.Cause()
 		add(condition.code, i, "server %s %s", address, cause).About(address).Advise("%s", condition.step)
 	}
 }
 
 // startFailures lists the servers that their supervisors cannot start.
-func (e explainer) startFailures() (reasons []Reason) {
+func (e explainer) startFailures() (reasons []status.Reason) {
 	for _, condition := range e.c.currentConditions(e.m) {
 		if condition.code != diagnose.CodeStartFailed {
 			continue
@@ -145,7 +146,7 @@ func (e explainer) startFailures() (reasons []Reason) {
 		if e.m.shard == nil {
 			text = "repair this before you force a failover: " + text
 		}
-		reasons = append(reasons, Reason{Code: "start_failed", OK: Bad, Rule: "M-26", Data: facts("address", address), Text: text})
+		reasons = append(reasons, status.Reason{Code: "start_failed", OK: status.Bad, Rule: "M-26", Data: facts("address", address), Text: text})
 	}
 	return reasons
 }

@@ -5,6 +5,7 @@ import (
 
 	"gosentinel/internal/rules/timeline"
 	"gosentinel/replication"
+	"gosentinel/sentinel/status"
 )
 
 // This file relays what the supervisors report about their journals. No decision depends on it.
@@ -33,10 +34,7 @@ func (t printer) journal(i *instance) {
 	}
 }
 
-// JournalReach is the first and last second that a live server can restore exactly, as Unix times or 0.
-type JournalReach struct{ Oldest, Newest int64 }
-
-func (m *master) journalReach() (reach JournalReach) {
+func (m *master) journalReach() (reach status.JournalReach) {
 	var seconds []timeline.Second
 	for _, j := range m.journals {
 		server := m.instanceAt(j.addr)
@@ -51,5 +49,5 @@ func (m *master) journalReach() (reach JournalReach) {
 	if len(seconds) == 0 {
 		return reach
 	}
-	return JournalReach{int64(slices.Min(seconds)), int64(slices.Max(seconds))}
+	return status.JournalReach{int64(slices.Min(seconds)), int64(slices.Max(seconds))}
 }

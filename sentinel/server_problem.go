@@ -2,36 +2,16 @@ package sentinel
 
 import (
 	"fmt"
-	"slices"
 
 	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/rules/health"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/status"
 )
-
-// ProblemCode says what is wrong with a server that responds.
-type ProblemCode string
-
-// The problems of a server.
-const (
-	// ProblemLagging is a connected replica that is seconds behind its master.
-	ProblemLagging ProblemCode = "lagging"
-	// ProblemSyncLoop is a replica that keeps taking full syncs.
-	ProblemSyncLoop ProblemCode = "sync-loop"
-	// ProblemImporting is a master that replicates from outside the group, as during an import or a restore.
-	ProblemImporting ProblemCode = "importing"
-	// ProblemOutOfMemory is a master that rejects writes at maxmemory.
-	ProblemOutOfMemory ProblemCode = "out-of-memory"
-	// ProblemPersistence is a server whose last write of a data file has failed.
-	ProblemPersistence ProblemCode = "persistence"
-)
-
-// ServerResources are what a server's latest INFO says about its memory, its files and its sync.
-type ServerResources = health.Resources
 
 // resources returns nil if the server's INFO is missing or outdated.
-func (i *instance) resources() *ServerResources {
+func (i *instance) resources() *status.ServerResources {
 	if !i.reportedOnThisConnection() {
 		return nil
 	}
@@ -43,17 +23,17 @@ func (i *instance) resources() *ServerResources {
 }
 
 // Rule: M-53.
-func (c *Core) resourceProblems(m *master) (problems []ServerProblem) {
+func (c *Core) resourceProblems(m *master) (problems []status.ServerProblem) {
 	check := func(i *instance) {
 		r := i.resources()
 		if r == nil {
 			return
 		}
 		if i == m.currentInstance() && r.IsFull() {
-			problems = append(problems, ServerProblem{c.replicaName(i.addr), ProblemOutOfMemory, "has reached maxmemory and rejects writes with OOM"})
+			problems = append(problems, status.ServerProblem{Address: c.replicaName(i.addr), Code: status.ProblemOutOfMemory, Text: "has reached maxmemory and rejects writes with OOM"})
 		}
 		if r.PersistenceError != "" {
-			problems = append(problems, ServerProblem{c.replicaName(i.addr), ProblemPersistence, "cannot write its " + r.PersistenceError})
+			problems = append(problems, status.ServerProblem{Address: c.replicaName(i.addr), Code: status.ProblemPersistence, Text: "cannot write its " + r.PersistenceError})
 		}
 	}
 	check(&m.instance)
@@ -63,41 +43,8 @@ func (c *Core) resourceProblems(m *master) (problems []ServerProblem) {
 	return problems
 }
 
-// Problem returns the first problem with a code, or nil.
-func (h *ServerHealth) Problem(code ProblemCode) *ServerProblem {
-	if h == nil {
-		return nil
-	}
-	k := slices.IndexFunc(h.Problems, func(p ServerProblem) bool { return p.Code == code })
-	if k < 0 {
-		return nil
-	}
-	return &h.Problems[k]
-}
-
-// ServerHealth has the problems of a group's servers.
-type ServerHealth struct {
-	Problems []ServerProblem `json:"problems"`
-}
-
-// HealthOf returns nil if there are no problems.
-func HealthOf(problems []ServerProblem) *ServerHealth {
-	if len(problems) == 0 {
-		return nil
-	}
-	return &ServerHealth{problems}
-}
-
-func (c *Core) serverProblems(m *master) []ServerProblem {
+func (c *Core) serverProblems(m *master) []status.ServerProblem {
 	return append(c.resourceProblems(m), c.replicationProblems(m)...)
-}
-
-// ServerProblem is a problem of the master or of a replica.
-type ServerProblem struct {
-	Address string      `json:"address"`
-	Code    ProblemCode `json:"code"`
-	// Text completes a sentence that starts with the address.
-	Text string `json:"text"`
 }
 
 // observeStreams takes from a loaded master's INFO how well each replica keeps up.
@@ -132,9 +79,9 @@ func (m *master) lags(r *replica) bool {
 	return offset < m.checkpoints.Due()
 }
 
-func (c *Core) replicationProblems(m *master) (problems []ServerProblem) {
+func (c *Core) replicationProblems(m *master) (problems []status.ServerProblem) {
 	if c.isImporting(m) {
-		return []ServerProblem{{c.replicaName(m.addr), ProblemImporting, c.importText(m)}}
+		return []status.ServerProblem{{Address: c.replicaName(m.addr), Code: status.ProblemImporting, Text: c.importText(m)}}
 	}
 	if m.sdown || m.role != replication.Master {
 		return nil
@@ -144,30 +91,22 @@ func (c *Core) replicationProblems(m *master) (problems []ServerProblem) {
 		switch {
 		case r.sdown:
 		case loop != "":
-			problems = append(problems, ServerProblem{r.name, ProblemSyncLoop, loop})
+			problems = append(problems, status.ServerProblem{Address: r.name, Code: status.ProblemSyncLoop, Text: loop})
 		case r.info.LinkUp && m.lags(r):
-			problems = append(problems, ServerProblem{r.name, ProblemLagging, fmt.Sprintf("is more than %s behind the master", Lasting(health.MaxLag))})
+			problems = append(problems, status.ServerProblem{Address: r.name, Code: status.ProblemLagging, Text: fmt.Sprintf("is more than %s behind the master", status.Lasting(health.MaxLag))})
 		}
 	}
 	return problems
 }
 
-// findingCode returns the finding of the same name. Lag and an import have none, because they occur in normal operation.
-func (p ServerProblem) findingCode() (diagnose.Code, bool) {
+// problemFindingCode returns the finding of the same name. Lag and an import have none, because they occur in normal operation.
+func problemFindingCode(p status.ServerProblem) (diagnose.Code, bool) {
 	return diagnose.CodeNamed(string(p.Code))
 }
 
-// Finding returns p as a finding of a master, and whether it counts as one.
-func (p ServerProblem) Finding(master string) (Finding, bool) {
-	_, isFinding := p.findingCode()
-	return Finding{Code: string(p.Code), Level: FindingWarning, Master: master, Address: p.Address, Server: p.Address, Text: p.sentence()}, isFinding
-}
-
-func (p ServerProblem) sentence() string { return p.Address + " " + p.Text }
-
 func (c *Core) findServerProblems(m *master, add addFinding) {
 	for _, problem := range c.serverProblems(m) {
-		code, isFinding := problem.findingCode()
+		code, isFinding := problemFindingCode(problem)
 		if !isFinding {
 			continue
 		}
@@ -189,9 +128,9 @@ func (c *Core) findServerProblems(m *master, add addFinding) {
 	}
 }
 
-func problemReasons(problems []ServerProblem) (reasons []Reason) {
+func problemReasons(problems []status.ServerProblem) (reasons []status.Reason) {
 	for _, p := range problems {
-		reasons = append(reasons, Reason{Code: "server", OK: Bad, Text: p.sentence(), Data: facts("address", p.Address, "problem", string(p.Code))})
+		reasons = append(reasons, status.Reason{Code: "server", OK: status.Bad, Text: p.Sentence(), Data: facts("address", p.Address, "problem", string(p.Code))})
 	}
 	return reasons
 }

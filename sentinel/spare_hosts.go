@@ -1,6 +1,10 @@
 package sentinel
 
-import "slices"
+import (
+	"slices"
+
+	"gosentinel/sentinel/status"
+)
 
 // spareHosts is Service.SpareHosts for a master that is ready.
 //
@@ -12,7 +16,7 @@ func (c *Core) spareHosts(m *master) int {
 	}
 	rc := m.shard.of
 	isDown := func(shard *master) bool { return shard.sdown }
-	isFatal := func(h ClusterHost) bool { return h.Fatal() }
+	isFatal := func(h status.ClusterHost) bool { return h.Fatal() }
 	if slices.ContainsFunc(rc.shards, isDown) || slices.ContainsFunc(c.clusterHosts(rc, c.outlook(rc)), isFatal) {
 		return 0
 	}

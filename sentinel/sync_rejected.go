@@ -7,6 +7,7 @@ import (
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/status"
 )
 
 // A replica acknowledges a replicated command even if it rejects it, for example because it has
@@ -184,7 +185,7 @@ func (c *Core) repairRejecting(m *master) {
 	if now < plan.startAt || !backoff.Permits(now) || !c.mayRepoint(m, r) {
 		return
 	}
-	c.forceFullSync(r, syncrep.Rejecting.Describe()+". If it rejects more, the next one waits at least "+Lasting(backoff.Start(now)))
+	c.forceFullSync(r, syncrep.Rejecting.Describe()+". If it rejects more, the next one waits at least "+status.Lasting(backoff.Start(now)))
 }
 
 // nextRepair returns the replica that should take a full sync, or nil. It also notes which replicas have stopped the group.

@@ -14,45 +14,8 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/internal/wire/syntax"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/status"
 )
-
-// SyncState says whether synchronous mode protects a master's writes.
-type SyncState string
-
-// The states of synchronous mode.
-const (
-	// SyncOff is asynchronous replication.
-	SyncOff SyncState = "off"
-	// SyncActivating means that the mode is set but not in force yet. Proxies hold commands.
-	SyncActivating SyncState = "activating"
-	// SyncActive means that the guarantee holds and the group can accept writes.
-	SyncActive SyncState = "active"
-	// SyncBlocked means that the group accepts no writes, because it could not keep the guarantee.
-	SyncBlocked SyncState = "blocked"
-)
-
-// SyncStatus is one Sentinel's view of a master's synchronous mode.
-//
-// Rule: SY-14.
-type SyncStatus struct {
-	State SyncState `json:"state"`
-	// Reason says what an activating or blocked group is waiting for.
-	Reason string `json:"reason,omitempty"`
-	// Risk says why a failure of the master would block the group, or could lose writes.
-	Risk string `json:"risk,omitempty"`
-	// NoSpare means that Risk is only about lost redundancy: a replica could still be promoted safely.
-	NoSpare bool `json:"no_spare,omitempty"`
-	// Refusal is the error with which a proxy refuses all commands because of its own login.
-	Refusal  string       `json:"refusal,omitempty"`
-	Setting  int          `json:"setting"`  // this Sentinel's sync-replicas
-	Replicas int          `json:"replicas"` // the value in force
-	Quorum   int          `json:"quorum"`   // members that must respond for a failover
-	Epoch    uint64       `json:"epoch"`
-	Members  []SyncMember `json:"members,omitempty"` // the master first
-
-	alternative string // of the blockage that Reason describes
-	isSettling  bool   // the master may already accept writes, although its last INFO does not show that
-}
 
 // blockage says what a group is waiting for. The zero value means that it is not waiting.
 type blockage struct {
@@ -74,55 +37,46 @@ func (b blockage) String() string {
 	return b.cause + ", or run " + b.alternative
 }
 
-func (s *SyncStatus) reasonWithAlternative() string {
-	return blockage{cause: s.Reason, alternative: s.alternative}.String()
+func reasonWithAlternative(s *status.SyncStatus) string {
+	return blockage{cause: s.Reason, alternative: s.Alternative}.String()
 }
 
-// SyncMember is a server of the synchronous group.
-type SyncMember struct {
-	Address string `json:"address"`
-	RunID   string `json:"run_id"`
-	// State is valid, unreachable, loading, restarted, discarded, other-history or rejecting.
-	State  string `json:"state"`
-	Offset int64  `json:"offset"` // -1 if it is unknown
-}
-
-func (c *Core) syncStatus(m *master) SyncStatus {
+func (c *Core) syncStatus(m *master) status.SyncStatus {
 	record := &m.sync.record
-	status := SyncStatus{State: SyncOff, Setting: m.options.SyncReplicas}
+	s := status.SyncStatus{State: status.SyncOff, Setting: m.options.SyncReplicas}
 	if !m.wantsSync() {
-		return status
+		return s
 	}
 	if !record.On() {
-		status.State, status.Reason = SyncActivating, c.syncWithheld(m)
-		return status
+		s.State, s.Reason = status.SyncActivating, c.syncWithheld(m)
+		return s
 	}
 	servers := c.syncServers(m, never)
 	a := record.Assess(servers)
-	status.State, status.Replicas, status.Quorum, status.Epoch = SyncBlocked, record.Replicas, record.Quorum(), record.Epoch
+	s.State, s.Replicas, s.Quorum, s.Epoch = status.SyncBlocked, record.Replicas, record.Quorum(), record.Epoch
 	for k, member := range record.Members {
-		status.Members = append(status.Members, SyncMember{member.Name(), member.RunID, a.Reports[k].Standing.String(), a.Reports[k].Offset})
+		s.Members = append(s.Members, status.SyncMember{member.Name(), member.RunID, a.Reports[k].Standing.String(), a.Reports[k].Offset})
 	}
 	blocked := c.syncBlocked(m, servers)
 	// The replicas connect to a new master within moments, but its INFO is read only once a second.
 	isNewRecord := m.sync.recordAt > m.monitoredSince // unlike one that was loaded at the start
 	if blocked.isFromInfo && isNewRecord && c.now.Mono < m.sync.recordAt+syncSettleTime {
-		status.State, status.Reason, status.isSettling = SyncActivating, "the members have just changed, and the master has not reported them online yet", true
-		return status
+		s.State, s.Reason, s.IsSettling = status.SyncActivating, "the members have just changed, and the master has not reported them online yet", true
+		return s
 	}
 	if blocked.cause != "" {
-		status.Reason, status.alternative = blocked.cause, blocked.alternative
-		return status
+		s.Reason, s.Alternative = blocked.cause, blocked.alternative
+		return s
 	}
-	if status.State = SyncActive; c.enforcingSentinels(m) < quorum.Majority(m.voters()) {
-		status.State, status.Reason = SyncActivating, "a majority of the Sentinels has not confirmed the mode yet"
+	if s.State = status.SyncActive; c.enforcingSentinels(m) < quorum.Majority(m.voters()) {
+		s.State, s.Reason = status.SyncActivating, "a majority of the Sentinels has not confirmed the mode yet"
 	}
-	status.Risk, status.Refusal = c.riskOfFailure(m, &a), c.proxyRefusal(m)
-	if absent := c.lostSpare(m, status.Members); absent != nil && status.Risk == "" {
-		status.Risk = "the loss of one more server would stop the group, because " + absent.name + " is not a working member"
-		status.NoSpare = true
+	s.Risk, s.Refusal = c.riskOfFailure(m, &a), c.proxyRefusal(m)
+	if absent := c.lostSpare(m, s.Members); absent != nil && s.Risk == "" {
+		s.Risk = "the loss of one more server would stop the group, because " + absent.name + " is not a working member"
+		s.NoSpare = true
 	}
-	return status
+	return s
 }
 
 // riskOfFailure says what is wrong with the members of a group that accepts writes, or returns "".
@@ -267,7 +221,7 @@ func (c *Core) syncFailoverBlocked(m *master) blockage {
 	}
 	if d.sync.IntactFiles && !m.options.WaitForBestCopy.Set {
 		return blockage{cause: c.syncShortfall(m, &a) + ". Enough members have loaded intact append-only files, so the cold start continues automatically after failover-timeout (" +
-			Lasting(m.failoverTimeout) + "). Wait for that, or bring a missing member back"}
+			status.Lasting(m.failoverTimeout) + "). Wait for that, or bring a missing member back"}
 	}
 	if d.sync.AwaitsFormerMember {
 		return blockage{cause: "all members have restarted without data, and a former member that is down or loading may still have it. Bring that server back", alternative: force}
@@ -342,17 +296,17 @@ func (c *Core) logSyncStatus(m *master) {
 	s := &m.sync
 	settling := c.now.Mono < s.recordAt+syncSettleTime || m.ballot.Unfinished(m.configEpoch) && c.now.Mono < m.ballot.CastAt()+syncRetry ||
 		m.sdown && c.now.Mono < m.sdownSince+syncRetry
-	status := c.syncStatus(m)
-	unchecked := status.State == SyncActive && !m.reportedOnThisConnection() // the master may have restarted
-	if unchecked || settling && (status.State == SyncBlocked || status.State == SyncActivating) {
+	sync := c.syncStatus(m)
+	unchecked := sync.State == status.SyncActive && !m.reportedOnThisConnection() // the master may have restarted
+	if unchecked || settling && (sync.State == status.SyncBlocked || sync.State == status.SyncActivating) {
 		return
 	}
-	level, text := LevelWarning, string(status.State)+": "+status.reasonWithAlternative()
+	level, text := LevelWarning, string(sync.State)+": "+reasonWithAlternative(&sync)
 	switch {
-	case status.State == SyncOff:
+	case sync.State == status.SyncOff:
 		text = ""
-	case status.State == SyncActive:
-		level, text = LevelNotice, fmt.Sprintf("active with sync-replicas %d", status.Replicas)
+	case sync.State == status.SyncActive:
+		level, text = LevelNotice, fmt.Sprintf("active with sync-replicas %d", sync.Replicas)
 	case m.sdown && c.heldBy(m) != "":
 		text = "blocked: the master is down, and the failover is on hold" // the reason counts down
 	}
@@ -394,7 +348,7 @@ func (c *Core) showSync(id ReqID, m *master) {
 			resp.Str("state"), resp.Str(member.State), resp.Str("offset"), resp.Str(fmt.Sprint(member.Offset)))
 	}
 	c.reply(id, resp.Pairs(
-		resp.Str("state"), resp.Str(string(status.State)), resp.Str("reason"), resp.Str(status.reasonWithAlternative()), resp.Str("risk"), resp.Str(status.Risk),
+		resp.Str("state"), resp.Str(string(status.State)), resp.Str("reason"), resp.Str(reasonWithAlternative(&status)), resp.Str("risk"), resp.Str(status.Risk),
 		resp.Str("setting"), resp.Str(itoa(status.Setting)), resp.Str("replicas"), resp.Str(itoa(status.Replicas)),
 		resp.Str("quorum"), resp.Str(itoa(status.Quorum)), resp.Str("epoch"), resp.Str(fmt.Sprint(status.Epoch)),
 		resp.Str("members"), resp.List(members...), resp.Str("refusal"), resp.Str(status.Refusal),
@@ -404,11 +358,6 @@ func (c *Core) showSync(id ReqID, m *master) {
 // logOldProxy reports a proxy that gets no lease because it would not wait for replicas.
 func (c *Core) logOldProxy(m *master) {
 	c.complain(m.link, topicOldProxy, m.name, "is in synchronous mode, so a proxy of an older version gets no write lease. Upgrade the proxy")
-}
-
-// Loading reports whether a member is loading its data, which ends without an operator.
-func (s *SyncStatus) Loading() bool {
-	return slices.ContainsFunc(s.Members, func(m SyncMember) bool { return m.State == syncrep.Loading.String() })
 }
 
 // isPartitionedFromMaster reports whether a peer still reaches a master that does not respond to this Sentinel.

@@ -8,6 +8,7 @@ import (
 
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/replication"
+	"gosentinel/sentinel/status"
 )
 
 // The leader that keeps a restarted master closes the other Sentinels' connections to it. If their
@@ -96,13 +97,13 @@ func TestFirstInfoOfANewMasterIsNoOutage(t *testing.T) {
 	m.options.SyncReplicas, m.options.Quorum, m.configEpoch = 1, 1, 2
 	c.now.Mono += time.Millisecond
 	c.adoptRecord(m, syncrep.Record{Epoch: 2, Replicas: 1, ReplID: "id", Members: []syncrep.Member{{Addr: m.addr, RunID: "master"}, {Addr: m.replicas[0].addr, RunID: "replica"}}})
-	require.Equal(t, SyncActivating, c.syncStatus(m).State)
+	require.Equal(t, status.SyncActivating, c.syncStatus(m).State)
 	require.Empty(t, c.service(m, false).Refusal)
 
 	c.now.Mono += syncSettleTime
-	require.Equal(t, SyncBlocked, c.syncStatus(m).State)
+	require.Equal(t, status.SyncBlocked, c.syncStatus(m).State)
 	require.Contains(t, c.service(m, false).Refusal, "synchronous mode is blocked")
 
 	m.link.cmd.state = connClosed
-	require.Equal(t, SyncBlocked, c.syncStatus(m).State, "losing the master too does not end the blockage")
+	require.Equal(t, status.SyncBlocked, c.syncStatus(m).State, "losing the master too does not end the blockage")
 }

@@ -13,7 +13,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // Two shards leave a host without losing a write, and the cluster's name finds both in the history.
@@ -33,8 +33,8 @@ func TestDrainMovesShards(t *testing.T) {
 	load, begin := write(t, c), time.Now()
 	require.NoError(t, load.Steady(patience))
 
-	status, out := ask(t, s, "failover", "--from", host.IP, "--timeout", "2m", "--json")
-	require.Zero(t, status, out)
+	code, out := ask(t, s, "failover", "--from", host.IP, "--timeout", "2m", "--json")
+	require.Zero(t, code, out)
 	require.Equal(t, 2, strings.Count(out, `"moved"`), out)
 	load.End()
 	for shard := range 2 {
@@ -43,8 +43,8 @@ func TestDrainMovesShards(t *testing.T) {
 		require.NoError(t, err)
 		require.Zero(t, lost)
 	}
-	status, out = ask(t, s, "failover", "--from", host.IP)
-	require.Zero(t, status)
+	code, out = ask(t, s, "failover", "--from", host.IP)
+	require.Zero(t, code)
 	require.Contains(t, out, "nothing to do")
 
 	_, out = ask(t, s, "history", c.Name)
@@ -55,7 +55,7 @@ func TestDrainMovesShards(t *testing.T) {
 			return err
 		}
 		defer response.Body.Close()
-		var body struct{ Reports []sentinel.Report }
+		var body struct{ Reports []status.Report }
 		if err := json.NewDecoder(response.Body).Decode(&body); err != nil || len(body.Reports) != 2 {
 			return errors.Join(err, fmt.Errorf("%d reports", len(body.Reports)))
 		}

@@ -16,7 +16,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // ask runs a sub-command at a Sentinel and gives what it prints.
@@ -46,13 +46,13 @@ func TestClusterIsShown(t *testing.T) {
 	fixture.Until(t, patience, func() error { return c.Sees(names) })
 	s := c.Sentinels[0]
 	fixture.Until(t, patience, func() error {
-		if status, out := ask(t, s, "status", c.Name); status != 0 || !strings.Contains(out, "tolerated") {
+		if code, out := ask(t, s, "status", c.Name); code != 0 || !strings.Contains(out, "tolerated") {
 			return errors.New(out)
 		}
 		return nil
 	})
-	status, out := ask(t, s, "explain", c.Name)
-	require.Zero(t, status, out)
+	code, out := ask(t, s, "explain", c.Name)
+	require.Zero(t, code, out)
 	for _, name := range names {
 		require.Contains(t, out, "\n"+name+": up, ready to fail over to ")
 	}
@@ -75,8 +75,8 @@ func TestClusterIsShown(t *testing.T) {
 	}
 	_, err = node.Do(append([]string{"ACL", "SETUSER", "default"}, strings.Fields(deny)...)...)
 	require.NoError(t, err)
-	status, out = ask(t, s, "doctor", "--config", s.Conf, "--check", "sentinel-acl")
-	require.Equal(t, 1, status)
+	code, out = ask(t, s, "doctor", "--config", s.Conf, "--check", "sentinel-acl")
+	require.Equal(t, 1, code)
 	require.Contains(t, out, node.Addr()+": Sentinel's user default lacks the ACL permission for CLUSTER BUMPEPOCH")
 	require.Contains(t, out, "ACL SETUSER default '+cluster|bumpepoch'\n")
 
@@ -88,7 +88,7 @@ func TestClusterIsShown(t *testing.T) {
 		require.NoError(t, err)
 		return string(text)
 	}
-	var all struct{ Clusters []sentinel.ClusterOverview }
+	var all struct{ Clusters []status.ClusterOverview }
 	require.NoError(t, json.Unmarshal([]byte(get("/api/v1/clusters")), &all))
 	require.Equal(t, []any{"up", 3, 2, 16384, 6}, []any{all.Clusters[0].State, all.Clusters[0].Up, all.Clusters[0].Needed, all.Clusters[0].Covered, all.Clusters[0].NodesUp})
 	require.Contains(t, get("/metrics"), `gosentinel_cluster_host_loss{cluster_name="drx",verdict="self"} 3`)

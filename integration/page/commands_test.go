@@ -19,7 +19,7 @@ import (
 	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/testkit/testbed"
 	"gosentinel/internal/testkit/tier"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 const awkwardName = "it's `a b` \"c` $HOME"
@@ -47,14 +47,14 @@ func (b *tab) copies(text string) string {
 func TestCopyFromAnInsecureOrigin(t *testing.T) {
 	d := healthy(awkwardName, "10.0.5.1")
 	step := "Run " + advice.Gosentinel("ack", d.Name)
-	d.FindingList = []sentinel.Finding{{Code: "lost-writes", Level: sentinel.FindingWarning, Step: step,
+	d.FindingList = []status.Finding{{Code: "lost-writes", Level: status.FindingWarning, Step: step,
 		Text: advice.Sentences(d.Name+" may have lost writes; "+advice.Gosentinel("status")+" has the details", step)}}
-	d.Problems = sentinel.ProblemsOf(d.FindingList)
+	d.Problems = status.ProblemsOf(d.FindingList)
 	d.Diagnosis = d.Diagnose(nil)
 	other := healthy("orders", "10.0.6.1")
 	other.Why = "up; run " + advice.Gosentinel("ack", "orders")
-	other.Ready, other.Verdict = false, sentinel.VerdictNotReady
-	a := newAPI([]*sentinel.Detail{d, other}, nil)
+	other.Ready, other.Verdict = false, status.VerdictNotReady
+	a := newAPI([]*status.Detail{d, other}, nil)
 	server := httptest.NewServer(a.handler())
 	t.Cleanup(func() {
 		a.cut(true)

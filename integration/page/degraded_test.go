@@ -8,7 +8,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/tier"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // smallWindow saves the time to paint each master, in tests that open many.
@@ -89,17 +89,17 @@ func TestFindingLevels(t *testing.T) {
 	t.Parallel()
 	fixture.Admit(t)
 	d := healthy("orders", "10.0.5.1")
-	rewrite := sentinel.Finding{Code: "rewrite-needed", Level: sentinel.FindingWarning, Server: "10.0.5.11:6379", Text: "server 10.0.5.11:6379 has failed to write its append-only file"}
-	d.FindingList = []sentinel.Finding{
-		{Code: "no-min-replicas", Level: sentinel.FindingInfo, Text: "min-replicas-to-write is off"},
+	rewrite := status.Finding{Code: "rewrite-needed", Level: status.FindingWarning, Server: "10.0.5.11:6379", Text: "server 10.0.5.11:6379 has failed to write its append-only file"}
+	d.FindingList = []status.Finding{
+		{Code: "no-min-replicas", Level: status.FindingInfo, Text: "min-replicas-to-write is off"},
 		rewrite,
-		{Code: "claimed", Level: sentinel.FindingWarning, Address: "10.0.5.13:6379", Text: "monitored as a master"},
-		{Code: "lost-writes", Level: sentinel.FindingWarning, Text: "the promotion of 10.0.5.11:6379 may have lost writes. The journal on 10.0.5.12 has them. Run `gosentinel ack orders`",
+		{Code: "claimed", Level: status.FindingWarning, Address: "10.0.5.13:6379", Text: "monitored as a master"},
+		{Code: "lost-writes", Level: status.FindingWarning, Text: "the promotion of 10.0.5.11:6379 may have lost writes. The journal on 10.0.5.12 has them. Run `gosentinel ack orders`",
 			Step: "Run `gosentinel ack orders`"},
 	}
-	d.Problems = sentinel.ProblemsOf(d.FindingList)
+	d.Problems = status.ProblemsOf(d.FindingList)
 	d.Diagnosis = d.Diagnose(nil)
-	b := open(t, newAPI([]*sentinel.Detail{d}, nil), "#/m/orders")
+	b := open(t, newAPI([]*status.Detail{d}, nil), "#/m/orders")
 	b.lists(".finding b:not(.step b)", "lost-writes", "rewrite-needed", "claimed", "no-min-replicas")
 	b.lists(`.finding:has([href="#triangle"]) b:not(.step b)`, "lost-writes", "rewrite-needed", "claimed")
 	b.lists(`.finding:has([href="#info"]) b`, "no-min-replicas")
@@ -121,10 +121,10 @@ func TestWarningsAboutTheSentinel(t *testing.T) {
 	tier.Gate(t)
 	t.Parallel()
 	fixture.Admit(t)
-	a := newAPI([]*sentinel.Detail{healthy("orders", "10.0.5.1")}, nil)
-	a.problems = sentinel.Problems{
-		{Code: "tls-expiry", Level: sentinel.FindingWarning, Text: "the TLS certificate expires soon"},
-		{Code: "never-reached", Level: sentinel.FindingWarning, Master: "drx", Text: "no seed has replied"},
+	a := newAPI([]*status.Detail{healthy("orders", "10.0.5.1")}, nil)
+	a.problems = status.Problems{
+		{Code: "tls-expiry", Level: status.FindingWarning, Text: "the TLS certificate expires soon"},
+		{Code: "never-reached", Level: status.FindingWarning, Master: "drx", Text: "no seed has replied"},
 	}
 	b := open(t, a, "")
 	b.lists(`.fleet .finding.warning:has([href="#triangle"]) b`, "tls-expiry", "never-reached")
@@ -138,7 +138,7 @@ func TestFailedFirstLoadIsRepeated(t *testing.T) {
 	tier.Gate(t)
 	t.Parallel()
 	fixture.Admit(t)
-	a := newAPI([]*sentinel.Detail{healthy("orders", "10.0.5.1")}, nil)
+	a := newAPI([]*status.Detail{healthy("orders", "10.0.5.1")}, nil)
 	a.denied["/changes"] = "not yet"
 	b := open(t, a, "")
 	b.says("main", "not yet")
@@ -154,22 +154,22 @@ func TestOffersOnlyPossibleFailovers(t *testing.T) {
 	t.Parallel()
 	fixture.Admit(t)
 	none, forced := []string{"explain"}, []string{"explain", "failover"}
-	synchronous := &sentinel.SyncStatus{State: sentinel.SyncActive}
+	synchronous := &status.SyncStatus{State: status.SyncActive}
 	cases := []struct {
 		name  string
-		alter func(*sentinel.Detail)
+		alter func(*status.Detail)
 		want  []string
 	}{
-		{"ready", func(*sentinel.Detail) {}, []string{"explain", "failover --coordinated", "failover"}},
-		{"no-replica", func(d *sentinel.Detail) { d.Promotable = 0 }, none},
-		{"in-progress", func(d *sentinel.Detail) { d.State = "failing_over" }, none},
-		{"master-down", func(d *sentinel.Detail) { d.State = "down" }, forced},
-		{"minority", func(d *sentinel.Detail) { d.Usable = 1 }, forced},
-		{"minority/shard", func(d *sentinel.Detail) { d.Usable, d.Cluster = 1, "minority" }, none},
-		{"sync-minority", func(d *sentinel.Detail) { d.Usable, d.Sync = 1, synchronous }, none},
-		{"sync-blocked", func(d *sentinel.Detail) { d.State, d.Verdict, d.Sync = "down", sentinel.VerdictNoReplica, synchronous }, none},
+		{"ready", func(*status.Detail) {}, []string{"explain", "failover --coordinated", "failover"}},
+		{"no-replica", func(d *status.Detail) { d.Promotable = 0 }, none},
+		{"in-progress", func(d *status.Detail) { d.State = "failing_over" }, none},
+		{"master-down", func(d *status.Detail) { d.State = "down" }, forced},
+		{"minority", func(d *status.Detail) { d.Usable = 1 }, forced},
+		{"minority/shard", func(d *status.Detail) { d.Usable, d.Cluster = 1, "minority" }, none},
+		{"sync-minority", func(d *status.Detail) { d.Usable, d.Sync = 1, synchronous }, none},
+		{"sync-blocked", func(d *status.Detail) { d.State, d.Verdict, d.Sync = "down", status.VerdictNoReplica, synchronous }, none},
 	}
-	var masters []*sentinel.Detail
+	var masters []*status.Detail
 	for _, tc := range cases {
 		d := healthy(tc.name, "10.0.5.1")
 		tc.alter(d)

@@ -11,25 +11,25 @@ import (
 
 	"gosentinel/internal/daemon/page"
 	"gosentinel/internal/daemon/web"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // api is a Sentinel's API on made-up data.
 type api struct {
 	mu       sync.Mutex
-	masters  []*sentinel.Detail
-	clusters []sentinel.ClusterOverview
-	reports  []sentinel.Report
-	problems sentinel.Problems // those of the Sentinel itself
-	events   []any             // newest first
-	sent     map[string]sentinel.Overview
+	masters  []*status.Detail
+	clusters []status.ClusterOverview
+	reports  []status.Report
+	problems status.Problems // those of the Sentinel itself
+	events   []any           // newest first
+	sent     map[string]status.Overview
 	down     bool              // nobody is answered
 	denied   map[string]string // errors by the end of a path: who asks is not permitted
 	started  time.Time
 }
 
-func newAPI(masters []*sentinel.Detail, reports []sentinel.Report) *api {
-	return &api{masters: masters, clusters: []sentinel.ClusterOverview{}, reports: reports, events: []any{}, sent: map[string]sentinel.Overview{}, denied: map[string]string{}, started: time.Now().Add(-19 * 24 * time.Hour)}
+func newAPI(masters []*status.Detail, reports []status.Report) *api {
+	return &api{masters: masters, clusters: []status.ClusterOverview{}, reports: reports, events: []any{}, sent: map[string]status.Overview{}, denied: map[string]string{}, started: time.Now().Add(-19 * 24 * time.Hour)}
 }
 
 func (a *api) handler() http.Handler {
@@ -46,7 +46,7 @@ func (a *api) handler() http.Handler {
 	mux.HandleFunc("GET /api/v1/clusters", a.answer(func(*http.Request) any { return map[string]any{"clusters": a.clusters} }))
 	mux.HandleFunc("GET /api/v1/clusters/{name}/problems", a.answer(func(*http.Request) any { return map[string]any{"problems": []any{}} }))
 	mux.HandleFunc("GET /api/v1/reports", a.answer(func(r *http.Request) any {
-		found := []sentinel.Report{}
+		found := []status.Report{}
 		for _, report := range a.reports {
 			if name := r.FormValue("master"); name == "" || name == report.Master {
 				found = append(found, report)
@@ -104,7 +104,7 @@ func (a *api) admit(w http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-func (a *api) find(name string) *sentinel.Detail {
+func (a *api) find(name string) *status.Detail {
 	for _, d := range a.masters {
 		if d.Name == name {
 			return d
@@ -126,7 +126,7 @@ func (a *api) vitals() map[string]any {
 
 // changes sends the masters whose JSON differs from that of the previous reply, as a Sentinel does for one client.
 func (a *api) changes(r *http.Request) any {
-	isComplete, changed := r.FormValue("cursor") == "", []sentinel.Overview{}
+	isComplete, changed := r.FormValue("cursor") == "", []status.Overview{}
 	for _, d := range a.masters {
 		if isComplete || !reflect.DeepEqual(a.sent[d.Name], d.Overview) {
 			changed = append(changed, d.Overview)
@@ -144,15 +144,15 @@ func (a *api) cut(down bool) {
 }
 
 // change alters a master, with an event.
-func (a *api) change(name, event, payload string, alter func(*sentinel.Detail)) {
-	a.drift(name, func(d *sentinel.Detail) {
+func (a *api) change(name, event, payload string, alter func(*status.Detail)) {
+	a.drift(name, func(d *status.Detail) {
 		alter(d)
 		a.events = slices.Insert(a.events, 0, any(map[string]any{"id": len(a.events), "name": event, "payload": payload, "at": moment(time.Now()), "master": name}))
 	})
 }
 
 // drift alters a master without an event.
-func (a *api) drift(name string, alter func(*sentinel.Detail)) {
+func (a *api) drift(name string, alter func(*status.Detail)) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	alter(a.find(name))
@@ -160,8 +160,8 @@ func (a *api) drift(name string, alter func(*sentinel.Detail)) {
 
 // finish ends a failover: another address, and a report.
 func (a *api) finish(name, to string) {
-	a.change(name, "+switch-master", name+" 10.0.5.11 6379 10.0.5.12 6379", func(d *sentinel.Detail) {
-		d.State, d.Ready, d.Verdict, d.Address, d.Epoch, d.LastPongMS = "up", true, sentinel.VerdictReady, to, 42, 3
+	a.change(name, "+switch-master", name+" 10.0.5.11 6379 10.0.5.12 6379", func(d *status.Detail) {
+		d.State, d.Ready, d.Verdict, d.Address, d.Epoch, d.LastPongMS = "up", true, status.VerdictReady, to, 42, 3
 		d.Why = "up, ready to fail over to 10.0.5.13:6379"
 		d.ReplicaList[0].Replica = "10.0.5.11:6379"
 	})
@@ -169,11 +169,11 @@ func (a *api) finish(name, to string) {
 	defer a.mu.Unlock()
 	r := switched(name, time.Now())
 	r.From, r.To, r.Epoch = "10.0.5.11:6379", to, 42
-	a.reports = append([]sentinel.Report{r}, a.reports...)
+	a.reports = append([]status.Report{r}, a.reports...)
 }
 
 // views is what each Sentinel says of a master, in the form of internal/survey.
-func views(d *sentinel.Detail) any {
+func views(d *status.Detail) any {
 	type row = map[string]any
 	var all []row
 	for i, address := range sentinels {

@@ -8,7 +8,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/tier"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // A master that dies during maintenance is a problem, and its durations advance without events.
@@ -23,7 +23,7 @@ func TestDeadMasterOnHold(t *testing.T) {
 	b := open(t, a, "#/m/sessions")
 	b.says("#stream", "live")
 	b.says(".filters", "Problems 0")
-	a.change("sessions", "+odown", "master sessions", func(d *sentinel.Detail) { d.State, d.Why = "down", "ODOWN for 1 s; in maintenance" })
+	a.change("sessions", "+odown", "master sessions", func(d *status.Detail) { d.State, d.Why = "down", "ODOWN for 1 s; in maintenance" })
 	b.says(".filters", "Problems 1")
 	b.says(".filters", "On hold 1")
 	b.says("h1", "Down On hold")

@@ -11,7 +11,7 @@ import (
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
 	"gosentinel/internal/testkit/tier"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // Rule: O-51.
@@ -21,7 +21,7 @@ func TestSlashDoesNotMakeAShard(t *testing.T) {
 	fixture.Admit(t)
 	cache := healthy("prod/cache", "10.0.5.1")
 	cache.Usable = 1 // a shard could not be failed over without votes
-	b := open(t, newAPI([]*sentinel.Detail{cache, healthy("prod/queue", "10.0.6.1")}, nil), "#/m/prod%2Fcache")
+	b := open(t, newAPI([]*status.Detail{cache, healthy("prod/queue", "10.0.6.1")}, nil), "#/m/prod%2Fcache")
 	b.says(".cmd", "failover prod/cache")
 	b.says(".groups", "prod/cache 1")
 	b.calm()

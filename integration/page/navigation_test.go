@@ -11,11 +11,11 @@ import (
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/rules/diagnosis"
 	"gosentinel/internal/testkit/tier"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
-func setDown(d *sentinel.Detail) {
-	d.State, d.Ready, d.Verdict, d.Why = "down", false, sentinel.VerdictWaitingTurn, "ODOWN for 1 s"
+func setDown(d *status.Detail) {
+	d.State, d.Ready, d.Verdict, d.Why = "down", false, status.VerdictWaitingTurn, "ODOWN for 1 s"
 }
 
 func (b *tab) focuses(name string) {
@@ -34,7 +34,7 @@ func TestNavigationWithManyMasters(t *testing.T) {
 	tier.Gate(t)
 	t.Parallel()
 	fixture.Admit(t)
-	var masters []*sentinel.Detail
+	var masters []*status.Detail
 	for i := range 1000 {
 		masters = append(masters, healthy(fmt.Sprintf("cache-%d", i+1), "10.0.5.1"))
 	}
@@ -94,23 +94,23 @@ func TestFurtherFaultNeverLooksMilder(t *testing.T) {
 	tier.Gate(t)
 	t.Parallel()
 	fixture.Admit(t)
-	type change = func(*sentinel.Detail)
+	type change = func(*status.Detail)
 	problem := func(code string) change {
-		return func(d *sentinel.Detail) { d.Problems = append(d.Problems, sentinel.Problems{{Code: code}}...) }
+		return func(d *status.Detail) { d.Problems = append(d.Problems, status.Problems{{Code: code}}...) }
 	}
 	severe := []change{
-		func(d *sentinel.Detail) {
-			d.Sync = &sentinel.SyncStatus{State: sentinel.SyncBlocked, Quorum: 2, Members: []sentinel.SyncMember{{State: "valid"}}}
+		func(d *status.Detail) {
+			d.Sync = &status.SyncStatus{State: status.SyncBlocked, Quorum: 2, Members: []status.SyncMember{{State: "valid"}}}
 		},
-		func(d *sentinel.Detail) {
+		func(d *status.Detail) {
 			d.Diagnosis = &diagnosis.Diagnosis{Outage: "writes have stopped", Problems: []diagnosis.Problem{}}
 		},
-		func(d *sentinel.Detail) { d.UnresponsiveMS = 2000 },
+		func(d *status.Detail) { d.UnresponsiveMS = 2000 },
 		problem("out-of-memory"), problem("cluster-down"),
 	}
 	further := []change{
-		func(d *sentinel.Detail) { d.State = "suspected" },
-		func(d *sentinel.Detail) { d.State = "tilt" },
+		func(d *status.Detail) { d.State = "suspected" },
+		func(d *status.Detail) { d.State = "tilt" },
 		problem("disk-full"),
 	}
 	degraded := healthy("degraded", "10.0.5.1")
@@ -119,8 +119,8 @@ func TestFurtherFaultNeverLooksMilder(t *testing.T) {
 	// The API calls synchronous mode blocked during an ordinary failover too.
 	ordinary := healthy("ordinary", "10.0.5.1")
 	ordinary.State = "suspected"
-	ordinary.Sync = &sentinel.SyncStatus{State: sentinel.SyncBlocked, Quorum: 2, Members: []sentinel.SyncMember{{State: "unreachable"}, {State: "valid"}, {State: "valid"}}}
-	masters := []*sentinel.Detail{degraded, ordinary}
+	ordinary.Sync = &status.SyncStatus{State: status.SyncBlocked, Quorum: 2, Members: []status.SyncMember{{State: "unreachable"}, {State: "valid"}, {State: "valid"}}}
+	masters := []*status.Detail{degraded, ordinary}
 	for i, first := range severe {
 		for k, second := range further {
 			d := healthy(fmt.Sprintf("case-%d-%d", i, k), "10.0.5.1")

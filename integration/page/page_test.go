@@ -20,7 +20,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/tier"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 var (
@@ -49,7 +49,7 @@ func TestShots(t *testing.T) {
 	shards, clusters := sharded()
 	for _, s := range []struct {
 		name, theme string
-		masters     []*sentinel.Detail
+		masters     []*status.Detail
 		wide, high  int64
 		hash        string
 	}{
@@ -168,8 +168,8 @@ func TestFailover(t *testing.T) {
 	b := open(t, a, "#/m/orders")
 	b.says("#stream", "live")
 	b.until(`document.querySelector('#list [aria-current] i')?.ariaLabel === 'Ready'`)
-	a.change("orders", "+odown", "master orders 10.0.5.11 6379 #quorum 2/2", func(d *sentinel.Detail) {
-		d.State, d.Ready, d.Verdict, d.Why, d.LastPongMS = "failing_over", false, sentinel.VerdictVoting, "requesting votes in epoch 42: 1 of 3, 2 needed", 1010
+	a.change("orders", "+odown", "master orders 10.0.5.11 6379 #quorum 2/2", func(d *status.Detail) {
+		d.State, d.Ready, d.Verdict, d.Why, d.LastPongMS = "failing_over", false, status.VerdictVoting, "requesting votes in epoch 42: 1 of 3, 2 needed", 1010
 	})
 	b.says("#list .row:first-child", "Failing over: requesting votes")
 	b.says("h1", "Failing over")
@@ -181,8 +181,8 @@ func TestFailover(t *testing.T) {
 	b.says(".say", "It replaced 10.0.5.11:6379")
 	b.says("#events", "+switch-master")
 	b.says("#failovers", "8.9 ms")
-	a.drift("payments-eu-1", func(d *sentinel.Detail) {
-		d.Ready, d.Verdict, d.NotReadyReason = false, sentinel.VerdictNotReady, "10.0.3.13:6379 is too far behind"
+	a.drift("payments-eu-1", func(d *status.Detail) {
+		d.Ready, d.Verdict, d.NotReadyReason = false, status.VerdictNotReady, "10.0.3.13:6379 is too far behind"
 		d.Why = "up; not ready to fail over: " + d.NotReadyReason
 	})
 	b.says("#list .row:first-child", "Not ready: 10.0.3.13:6379 is too far behind")
@@ -250,7 +250,7 @@ func (b *tab) changes(a *api) {
 		}), true`))
 		require.NoError(b.t, err)
 		began := time.Now()
-		a.change("cache-us-311", "+sdown", "master cache-us-311", func(d *sentinel.Detail) { d.Why = why })
+		a.change("cache-us-311", "+sdown", "master cache-us-311", func(d *status.Detail) { d.Why = why })
 		seen, err := chromedp.Run(b.ctx, chromedp.Evaluate[float64](`seen`, chromedp.EvalAwaitPromise))
 		require.NoError(b.t, err)
 		delays = append(delays, seen-float64(began.UnixMilli()))

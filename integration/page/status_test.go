@@ -14,7 +14,7 @@ import (
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
 	"gosentinel/internal/testkit/tier"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // saysOnce waits until text occurs exactly once on the whole page.
@@ -56,7 +56,7 @@ func TestNarrowWindow(t *testing.T) {
 	masters, reports := few(time.Now())
 	shards, clusters := sharded()
 	long := healthy(strings.Repeat("payments", 12), strings.Repeat("subdomain.", 8)+"redis")
-	long.FindingList = []sentinel.Finding{{Code: "lost-writes", Level: sentinel.FindingWarning, Text: long.Address + " has a finding"}}
+	long.FindingList = []status.Finding{{Code: "lost-writes", Level: status.FindingWarning, Text: long.Address + " has a finding"}}
 	a := newAPI(append(append(masters, shards...), long), reports)
 	a.clusters = clusters
 	b := open(t, a, "")
@@ -116,9 +116,9 @@ func TestMasterThatNeverReplied(t *testing.T) {
 	t.Parallel()
 	fixture.Admit(t)
 	d := healthy("orders", "10.0.5.1")
-	d.State, d.Ready, d.Verdict, d.Why = "suspected", false, sentinel.VerdictSuspected, "SDOWN"
+	d.State, d.Ready, d.Verdict, d.Why = "suspected", false, status.VerdictSuspected, "SDOWN"
 	d.NeverReplied, d.LastPongMS = true, 77_000
-	b := open(t, newAPI([]*sentinel.Detail{d}, nil), "#/m/orders")
+	b := open(t, newAPI([]*status.Detail{d}, nil), "#/m/orders")
 	b.says(".facts", "last PONGnever")
 	b.until(`!document.querySelector('.row .a')`)
 	b.calm()
@@ -130,11 +130,11 @@ func TestFullMasterIsNotShownAsReady(t *testing.T) {
 	t.Parallel()
 	fixture.Admit(t)
 	m := healthy("orders", "10.0.5.1")
-	m.Resources = &sentinel.ServerResources{MemoryBytes: 4 << 30, MaxMemoryBytes: 4 << 30, CommandsPerSecond: 12345, LastBackup: 1e9}
-	m.Health = sentinel.HealthOf([]sentinel.ServerProblem{{Address: m.Address, Code: sentinel.ProblemOutOfMemory, Text: "has reached maxmemory"}})
-	m.Problems = sentinel.Problems{{Code: "out-of-memory", Text: "has reached maxmemory"}}
-	m.ReplicaList[0].Resources = &sentinel.ServerResources{MemoryBytes: 1e9, Progress: "has loaded 25%"}
-	b := open(t, newAPI([]*sentinel.Detail{m}, nil), "#/m/orders")
+	m.Resources = &status.ServerResources{MemoryBytes: 4 << 30, MaxMemoryBytes: 4 << 30, CommandsPerSecond: 12345, LastBackup: 1e9}
+	m.Health = status.HealthOf([]status.ServerProblem{{Address: m.Address, Code: status.ProblemOutOfMemory, Text: "has reached maxmemory"}})
+	m.Problems = status.Problems{{Code: "out-of-memory", Text: "has reached maxmemory"}}
+	m.ReplicaList[0].Resources = &status.ServerResources{MemoryBytes: 1e9, Progress: "has loaded 25%"}
+	b := open(t, newAPI([]*status.Detail{m}, nil), "#/m/orders")
 	b.says("h1", "Out of memory")
 	b.says("#servers", "has reached maxmemory")
 	b.says("#servers", "has loaded 25%")

@@ -10,7 +10,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/tier"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // Rule: SY-14, O-51.
@@ -18,25 +18,25 @@ func TestSynchronousMode(t *testing.T) {
 	tier.Gate(t)
 	t.Parallel()
 	fixture.Admit(t)
-	group := func(name string, state sentinel.SyncState, reason string, members ...string) *sentinel.Detail {
+	group := func(name string, state status.SyncState, reason string, members ...string) *status.Detail {
 		d := healthy(name, "10.0.3.1")
-		d.Sync = &sentinel.SyncStatus{State: state, Reason: reason, Setting: 1, Replicas: 1, Quorum: 2}
+		d.Sync = &status.SyncStatus{State: state, Reason: reason, Setting: 1, Replicas: 1, Quorum: 2}
 		for k, member := range members {
-			d.Sync.Members = append(d.Sync.Members, sentinel.SyncMember{Address: "10.0.3.1" + "123"[k:k+1] + ":6379", State: member, Offset: map[bool]int64{true: 88_412_672, false: -1}[member == "valid"]})
+			d.Sync.Members = append(d.Sync.Members, status.SyncMember{Address: "10.0.3.1" + "123"[k:k+1] + ":6379", State: member, Offset: map[bool]int64{true: 88_412_672, false: -1}[member == "valid"]})
 		}
 		return d
 	}
 	const waiting = "the master is down, and the failover is blocked: <b>10.0.3.13:6379</b> has restarted"
-	down := group("waiting", sentinel.SyncBlocked, waiting, "unreachable", "valid", "restarted")
+	down := group("waiting", status.SyncBlocked, waiting, "unreachable", "valid", "restarted")
 	down.State, down.Ready, down.Why = "down", false, "down"
-	exposed := group("exposed", sentinel.SyncActive, "", "valid", "valid", "loading")
+	exposed := group("exposed", status.SyncActive, "", "valid", "valid", "loading")
 	exposed.Sync.Risk = "a failover would be blocked, because 10.0.3.13:6379 is loading"
 	exposed.Ready, exposed.NotReadyReason = false, exposed.Sync.Risk
-	b := open(t, newAPI([]*sentinel.Detail{
+	b := open(t, newAPI([]*status.Detail{
 		down, exposed, healthy("plain", "10.0.3.1"),
-		group("protected", sentinel.SyncActive, "", "valid", "valid", "valid"),
-		group("short", sentinel.SyncBlocked, "the master has 0 member replicas online", "valid", "unreachable", "unreachable"),
-		group("starting", sentinel.SyncActivating, "the Sentinels are agreeing on the members"),
+		group("protected", status.SyncActive, "", "valid", "valid", "valid"),
+		group("short", status.SyncBlocked, "the master has 0 member replicas online", "valid", "unreachable", "unreachable"),
+		group("starting", status.SyncActivating, "the Sentinels are agreeing on the members"),
 	}, nil), "#/m/waiting")
 	for _, part := range []struct{ selector, text string }{
 		{".filters", "Problems 4"}, {".fleet", "2 blocked"}, {"h1", "Blocked"},

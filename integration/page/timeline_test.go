@@ -11,7 +11,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/tier"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // timelineFaults draws each report, and lists the texts and axis breaks that touch each other or leave the drawing.
@@ -40,21 +40,21 @@ func TestTimelineLabelsDoNotOverlap(t *testing.T) {
 	tier.Gate(t)
 	t.Parallel()
 	fixture.Admit(t)
-	var reports []sentinel.Report
+	var reports []status.Report
 	for _, agreedUS := range []int64{2400, 950_000, 28_400_000} {
 		for _, percent := range []int64{101, 103, 104, 105, 106, 108, 140, 900, 9000} {
 			endUS := agreedUS * percent / 100
-			reports = append(reports, sentinel.Report{
+			reports = append(reports, status.Report{
 				ID: fmt.Sprint(len(reports)), Master: "orders", Cause: "down", Role: "voter", Result: "switched",
 				From: "10.0.5.12:6379", To: "10.0.5.11:6379", Began: moment(time.Now()), Phases: map[string]int64{"detect_us": 2e6, "agree_us": agreedUS},
-				Marks: []sentinel.Mark{{Code: "sdown", Who: "us"}, {At: agreedUS * 96 / 100, Code: "odown", Who: "us"},
+				Marks: []status.Mark{{Code: "sdown", Who: "us"}, {At: agreedUS * 96 / 100, Code: "odown", Who: "us"},
 					{At: (agreedUS + endUS) / 2, Code: "voted", Who: "us"}, {At: endUS, Code: "switched", Who: "us"}},
 			})
 		}
 	}
 	arguments, err := json.Marshal(reports)
 	require.NoError(t, err)
-	b := open(t, newAPI([]*sentinel.Detail{healthy("orders", "10.0.5.1")}, nil), "")
+	b := open(t, newAPI([]*status.Detail{healthy("orders", "10.0.5.1")}, nil), "")
 	b.says("h1", "orders")
 	for _, widthPixels := range []int64{1440, 720} { // a phone shows a list instead
 		b.do(chromedp.EmulateViewport(widthPixels, 900))

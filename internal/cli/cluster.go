@@ -9,12 +9,12 @@ import (
 
 	"gosentinel/internal/survey"
 	"gosentinel/internal/wire/escape"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // selection is what the arguments of status stand for.
 type selection struct {
-	clusters   []sentinel.ClusterOverview
+	clusters   []status.ClusterOverview
 	masters    []string // the arguments, with each cluster replaced by its shards
 	notChecked []string // why a cluster is missing from clusters
 }
@@ -60,7 +60,7 @@ var clusterMarks = map[string]mark{"up": fine, "degraded": warning, "rescuing": 
 // lossCauses describes the if-lost codes of hosts that a cluster cannot survive losing.
 var lossCauses = map[string]string{"ask": "needs manual failover", "nobody": "no automatic failover", "data": "only copy of a shard"}
 
-func clustersTable(all []sentinel.ClusterOverview) *table {
+func clustersTable(all []status.ClusterOverview) *table {
 	t := &table{names: []string{"CLUSTER", "STATE", ">MASTERS", ">SLOTS", ">NODES", "HOST LOSS"}, spare: []string{">SLOTS", ">NODES"}}
 	for i := range all {
 		c := &all[i]
@@ -88,7 +88,7 @@ func clustersTable(all []sentinel.ClusterOverview) *table {
 
 // explainCluster asks for the explanations of all shards of a cluster, and for the
 // sentences about it; nil if there is no cluster of that name.
-func (s *session) explainCluster(ctx context.Context, name string) (shards []*sentinel.Explanation, text string) {
+func (s *session) explainCluster(ctx context.Context, name string) (shards []*status.Explanation, text string) {
 	answers := s.AskAll(ctx, s.first, [][]string{{"SENTINEL", "EXPLAIN", name, "JSON"}, {"SENTINEL", "EXPLAIN", name}})
 	if answers[0].Err != nil || escape.Unmarshal([]byte(answers[0].Text()), &shards) != nil {
 		return nil, ""
@@ -96,7 +96,7 @@ func (s *session) explainCluster(ctx context.Context, name string) (shards []*se
 	return shards, answers[1].Text()
 }
 
-func (s *session) printCluster(ctx context.Context, shards []*sentinel.Explanation, text string) error {
+func (s *session) printCluster(ctx context.Context, shards []*status.Explanation, text string) error {
 	out := s.cmd.OutOrStdout()
 	print := func() error {
 		names := []string{}
@@ -115,7 +115,7 @@ func (s *session) printCluster(ctx context.Context, shards []*sentinel.Explanati
 	if err := print(); err != nil {
 		return err
 	}
-	if len(shards) == 0 || slices.ContainsFunc(shards, func(e *sentinel.Explanation) bool { return !e.Ready }) {
+	if len(shards) == 0 || slices.ContainsFunc(shards, func(e *status.Explanation) bool { return !e.Ready }) {
 		return &failure{status: statusNotSo}
 	}
 	return nil

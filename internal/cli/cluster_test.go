@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/wire/resp"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // sharded is a Sentinel that watches a Redis Cluster of two shards and a master.
@@ -37,9 +37,9 @@ func sharded(t *testing.T) *fakes {
 		"sentinel explain drx": {resp.Str("drx: up; 2 of 2 masters up, 2 needed\ndrx/m1: up, ready\n")},
 	}
 	var masters []resp.Value
-	var shards []sentinel.Explanation
+	var shards []status.Explanation
 	for _, name := range []string{"drx/m1", "drx/m2", "plain"} {
-		e := explained(name, "10.0.0.51:6381", sentinel.VerdictReady, "up, ready to fail over to 10.0.0.52:6381", "10.0.0.52:6381 would be promoted")
+		e := explained(name, "10.0.0.51:6381", status.VerdictReady, "up, ready to fail over to 10.0.0.52:6381", "10.0.0.52:6381 would be promoted")
 		fields := pairs("name=" + name + " ip=10.0.0.51 port=6381 flags=master config-epoch=1 quorum=2 num-slaves=1 num-other-sentinels=2")
 		masters, shards = append(masters, fields), append(shards, e)
 		table["sentinel master "+name], table["sentinel explain "+name+" json"] = []resp.Value{fields}, []resp.Value{asJSON(t, e)}
@@ -54,11 +54,11 @@ func sharded(t *testing.T) *fakes {
 // Rule: CL-6, CL-81, O-60.
 func TestClusters(t *testing.T) {
 	f := sharded(t)
-	status, out, errs := f.call(t, "status", "-h", "10.0.0.11", "--color=never")
-	require.Equal(t, 0, status, errs)
+	code, out, errs := f.call(t, "status", "-h", "10.0.0.11", "--color=never")
+	require.Equal(t, 0, code, errs)
 	golden(t, "cluster.txt", out)
-	status, out, _ = f.call(t, "status", "-h", "10.0.0.11", "drx", "-o", "json")
-	require.Equal(t, 0, status)
+	code, out, _ = f.call(t, "status", "-h", "10.0.0.11", "drx", "-o", "json")
+	require.Equal(t, 0, code)
 	var p picture
 	require.NoError(t, json.Unmarshal([]byte(out), &p))
 	require.Len(t, p.Masters, 2)
@@ -66,11 +66,11 @@ func TestClusters(t *testing.T) {
 	_, out, _ = f.call(t, "status", "-h", "10.0.0.11", "plain", "-o", "json")
 	require.NotContains(t, out, "clusters")
 
-	status, out, _ = f.call(t, "explain", "-h", "10.0.0.11", "drx")
-	require.Equal(t, 0, status)
+	code, out, _ = f.call(t, "explain", "-h", "10.0.0.11", "drx")
+	require.Equal(t, 0, code)
 	require.Equal(t, "drx: up; 2 of 2 masters up, 2 needed\ndrx/m1: up, ready\n", out)
 	_, out, _ = f.call(t, "explain", "-h", "10.0.0.11", "drx", "-o", "json")
-	var shards []sentinel.Explanation
+	var shards []status.Explanation
 	require.NoError(t, json.Unmarshal([]byte(out), &shards))
 	require.Len(t, shards, 2)
 }

@@ -13,7 +13,7 @@ import (
 
 	"gosentinel/internal/survey"
 	"gosentinel/internal/wire/escape"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // rest is how long a lost subscription waits before the next attempt.
@@ -106,7 +106,7 @@ func (p *eventPrinter) print(e survey.Event) {
 	defer p.mu.Unlock()
 	out := p.s.cmd.OutOrStdout()
 	if p.s.form.output == "json" {
-		_ = json.NewEncoder(out).Encode(map[string]any{"at": sentinel.Moment(e.At.UnixMilli()), "sentinel": escape.Encode(e.Sentinel), "event": e.Name, "payload": escape.Encode(e.Payload)})
+		_ = json.NewEncoder(out).Encode(map[string]any{"at": status.Moment(e.At.UnixMilli()), "sentinel": escape.Encode(e.Sentinel), "event": e.Name, "payload": escape.Encode(e.Payload)})
 		return
 	}
 	text := fmt.Sprintf("%s  %s  %s %s", p.s.form.clock(e.At, "15:04:05.000"), e.Sentinel, e.Name, e.Payload)

@@ -16,7 +16,7 @@ import (
 	fake "gosentinel/internal/testkit/fakesentinel"
 	"gosentinel/internal/testkit/testbed"
 	"gosentinel/internal/wire/resp"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the golden files anew")
@@ -103,15 +103,15 @@ func golden(t *testing.T, name, got string) {
 var pairs, asJSON = fake.Pairs, fake.JSON
 
 // explained is what one of ours says of a master.
-func explained(name, address string, verdict sentinel.Verdict, sentence string, replicas ...string) sentinel.Explanation {
-	e := sentinel.Explanation{Master: name, Address: address, Verdict: verdict, Sentence: sentence, Ready: verdict == sentinel.VerdictReady}
-	list := sentinel.Reason{Code: "replicas", OK: sentinel.Good, Text: "a replica can be promoted", Rule: "B-711"}
+func explained(name, address string, verdict status.Verdict, sentence string, replicas ...string) status.Explanation {
+	e := status.Explanation{Master: name, Address: address, Verdict: verdict, Sentence: sentence, Ready: verdict == status.VerdictReady}
+	list := status.Reason{Code: "replicas", OK: status.Good, Text: "a replica can be promoted", Rule: "B-711"}
 	for _, r := range replicas {
 		host, verdict, _ := strings.Cut(r, " ")
-		list.Sub = append(list.Sub, sentinel.Reason{Code: "replica", OK: sentinel.Neutral, Text: r, Data: map[string]any{"replica": host, "verdict": verdict}})
+		list.Sub = append(list.Sub, status.Reason{Code: "replica", OK: status.Neutral, Text: r, Data: map[string]any{"replica": host, "verdict": verdict}})
 	}
-	e.Reasons = []sentinel.Reason{
-		{Code: "usable", OK: sentinel.Good, Text: "3 of 3 Sentinels usable, 2 needed", Rule: "E-16", Data: map[string]any{"usable": 3, "known": 3, "needed": 2}},
+	e.Reasons = []status.Reason{
+		{Code: "usable", OK: status.Good, Text: "3 of 3 Sentinels usable, 2 needed", Rule: "E-16", Data: map[string]any{"usable": 3, "known": 3, "needed": 2}},
 		list,
 	}
 	return e
@@ -124,12 +124,12 @@ func deployment(t *testing.T) *fakes {
 	f := newFakes(t)
 	masters := []struct {
 		flags string
-		sentinel.Explanation
+		status.Explanation
 	}{
-		{"master", explained("carts", "10.1.0.1:6379", sentinel.VerdictReady, "up, ready to fail over to 10.1.0.2:6379", "10.1.0.2:6379 would be promoted", "10.1.0.3:6379 eligible")},
-		{"master", explained("feed", "10.2.0.1:6379", sentinel.VerdictNotReady, "up; not ready to fail over: no replica can be promoted: both have priority 0", "10.2.0.2:6379 rejected", "10.2.0.3:6379 rejected")},
-		{"master,s_down,o_down", explained("orders", "10.3.0.1:6379", sentinel.VerdictNoMajority, "ODOWN for 42 s; 1 of 3 Sentinels usable, 2 needed", "10.3.0.2:6379 eligible")},
-		{"master,s_down,o_down,failover_in_progress", explained("session", "10.4.0.1:6379", sentinel.VerdictPromoting, "promoting 10.4.0.2:6379 in epoch 77", "10.4.0.2:6379 chosen")},
+		{"master", explained("carts", "10.1.0.1:6379", status.VerdictReady, "up, ready to fail over to 10.1.0.2:6379", "10.1.0.2:6379 would be promoted", "10.1.0.3:6379 eligible")},
+		{"master", explained("feed", "10.2.0.1:6379", status.VerdictNotReady, "up; not ready to fail over: no replica can be promoted: both have priority 0", "10.2.0.2:6379 rejected", "10.2.0.3:6379 rejected")},
+		{"master,s_down,o_down", explained("orders", "10.3.0.1:6379", status.VerdictNoMajority, "ODOWN for 42 s; 1 of 3 Sentinels usable, 2 needed", "10.3.0.2:6379 eligible")},
+		{"master,s_down,o_down,failover_in_progress", explained("session", "10.4.0.1:6379", status.VerdictPromoting, "promoting 10.4.0.2:6379 in epoch 77", "10.4.0.2:6379 chosen")},
 	}
 	info := func(text string) []resp.Value {
 		return []resp.Value{resp.Str(text + "\r\nsentinel_tilt:0\r\n")}

@@ -12,7 +12,7 @@ import (
 	"gosentinel/internal/proxy/proxyd"
 	fake "gosentinel/internal/testkit/fakesentinel"
 	"gosentinel/internal/wire/resp"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // scriptedGroup runs command lines against fake Sentinels.
@@ -161,7 +161,7 @@ func TestWaitDoesNotCountAnUnresponsiveReplica(t *testing.T) {
 // Rule: O-114.
 func TestStatusListsMembers(t *testing.T) {
 	g := newScriptedGroup(t, 3)
-	e := explained("m", "10.1.0.1:6379", sentinel.VerdictReady, "up, ready", "10.1.0.2:6379 would be promoted", "10.1.0.3:6379 rejected", "10.1.0.4:6379 eligible")
+	e := explained("m", "10.1.0.1:6379", status.VerdictReady, "up, ready", "10.1.0.2:6379 would be promoted", "10.1.0.3:6379 rejected", "10.1.0.4:6379 eligible")
 	replicas := e.Reasons[1].Sub
 	replicas[0].Data["lag_bytes"], replicas[1].Data["lag_bytes"], replicas[1].Data["because"] = 1536, 7, "it is down"
 	g.Reply("sentinel explain m json", asJSON(t, e))
@@ -180,7 +180,7 @@ func TestStatusListsMembers(t *testing.T) {
 // Rule: O-114, P-116.
 func TestStatusListsConnectedProxies(t *testing.T) {
 	g := newScriptedGroup(t, 3)
-	g.Reply("sentinel explain m json", asJSON(t, explained("m", "10.1.0.1:6379", sentinel.VerdictReady, "up, ready", "10.1.0.2:6379 would be promoted")))
+	g.Reply("sentinel explain m json", asJSON(t, explained("m", "10.1.0.1:6379", status.VerdictReady, "up, ready", "10.1.0.2:6379 would be promoted")))
 	g.Reply("sentinel replicas m", resp.List())
 	client := func(from string, idle int, id, master, listen string) string {
 		a := proxyd.Announcement{ID: id, Master: master, Embedded: id == "embedded", Listeners: map[string][]string{"listen": {listen}}}

@@ -11,7 +11,7 @@ import (
 
 	"gosentinel/internal/survey"
 	"gosentinel/internal/wire/resp"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // remembering is a deployment of two Sentinels of ours that saw the same failover, and
@@ -19,20 +19,20 @@ import (
 func remembering(t *testing.T) *fakes {
 	t.Helper()
 	f := newFakes(t)
-	began := sentinel.Moment(time.Date(2026, 11, 30, 21, 9, 55, 584e6, time.UTC).UnixMilli())
-	led := sentinel.Report{ID: "1796072995584-3e620621", Master: "mm", Cause: "down", Role: "leader", Result: "switched", From: "10.0.3.11:6379", To: "10.0.3.12:6379",
+	began := status.Moment(time.Date(2026, 11, 30, 21, 9, 55, 584e6, time.UTC).UnixMilli())
+	led := status.Report{ID: "1796072995584-3e620621", Master: "mm", Cause: "down", Role: "leader", Result: "switched", From: "10.0.3.11:6379", To: "10.0.3.12:6379",
 		Epoch: 41, Began: began, Phases: map[string]int64{"writable_us": 8900}}
 	voted := led
 	voted.ID, voted.Role, voted.Began, voted.Phases = "1796073055585-1b339acf", "voter", began+60_001, nil
-	short := sentinel.Report{ID: "1796070000000-3e620621", Master: "mm", Cause: "down", Role: "observer", Result: "recovered", From: "10.0.3.11:6379", Began: began - 2_995_584}
+	short := status.Report{ID: "1796070000000-3e620621", Master: "mm", Cause: "down", Role: "observer", Result: "recovered", From: "10.0.3.11:6379", Began: began - 2_995_584}
 	mm := pairs("name=mm ip=10.0.3.12 port=6379 flags=master config-epoch=41 num-other-sentinels=1")
 	for _, n := range []struct {
 		address, id, other, otherID string
 		ahead                       time.Duration
-		reports                     []sentinel.Report
+		reports                     []status.Report
 	}{
-		{"10.0.0.11", "3e620621", "10.0.0.12", "1b339acf", 0, []sentinel.Report{led, short}},
-		{"10.0.0.12", "1b339acf", "10.0.0.11", "3e620621", time.Minute, []sentinel.Report{voted}},
+		{"10.0.0.11", "3e620621", "10.0.0.12", "1b339acf", 0, []status.Report{led, short}},
+		{"10.0.0.12", "1b339acf", "10.0.0.11", "3e620621", time.Minute, []status.Report{voted}},
 	} {
 		list := make([]resp.Value, len(n.reports))
 		table := map[string][]resp.Value{"ping": {resp.Status("PONG")}, "sentinel myid": {resp.Str(n.id)}, "sentinel masters": {resp.List(mm)}, "sentinel master mm": {mm},
@@ -110,8 +110,8 @@ func TestHistoryKeepsAddressesAt80Columns(t *testing.T) {
 
 // Rule: O-44.
 func TestVotesAreThoseOfTheFailoversEpoch(t *testing.T) {
-	votes := []sentinel.CountedVote{{Peer: "voter", Voice: "granted", Epoch: 4}, {Peer: "earlier", Voice: "granted", Epoch: 3}, {Peer: "rival", Voice: "denied", Epoch: 4}}
-	o := survey.MergeReports([]survey.Account{{Sentinel: "leader", Report: sentinel.Report{Role: "leader", Epoch: 4, Votes: votes}}})[0]
+	votes := []status.CountedVote{{Peer: "voter", Voice: "granted", Epoch: 4}, {Peer: "earlier", Voice: "granted", Epoch: 3}, {Peer: "rival", Voice: "denied", Epoch: 4}}
+	o := survey.MergeReports([]survey.Account{{Sentinel: "leader", Report: status.Report{Role: "leader", Epoch: 4, Votes: votes}}})[0]
 	for address, want := range map[string]string{"leader": "leader", "voter": "leader", "earlier": "", "rival": ""} {
 		require.Equal(t, want, voteOf(&o, address), address)
 	}

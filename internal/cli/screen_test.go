@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 var escapes = regexp.MustCompile(`\x1b\[[0-9;?]*[A-Za-z]`)
@@ -17,7 +17,7 @@ var escapes = regexp.MustCompile(`\x1b\[[0-9;?]*[A-Za-z]`)
 func fleet(masters int) *screen {
 	p := &picture{Sentinels: []watcher{{Address: "10.0.0.11:26379", program: "gosentinel 0.2.0", Masters: masters}}}
 	for i := range masters {
-		p.Masters = append(p.Masters, standing{Overview: sentinel.Overview{Name: fmt.Sprintf("m%03d", i), State: "up", Ready: true, Verdict: sentinel.VerdictReady}})
+		p.Masters = append(p.Masters, standing{Overview: status.Overview{Name: fmt.Sprintf("m%03d", i), State: "up", Ready: true, Verdict: status.VerdictReady}})
 	}
 	v := &screen{paint: painter{width: 80, headers: true}, clock: func(*picture) string { return "21:00:00" }}
 	v.take(seen{picture: p})

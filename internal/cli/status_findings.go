@@ -11,7 +11,7 @@ import (
 	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/rules/diagnosis"
 	"gosentinel/internal/survey"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // How status shows the Sentinels' findings.
@@ -19,7 +19,7 @@ import (
 // Rule: O-140.
 
 // findingsByMaster has one Sentinel's findings. Those about the Sentinel itself are under "", with its address.
-type findingsByMaster map[string][]sentinel.Finding
+type findingsByMaster map[string][]status.Finding
 
 // findingsOf queries each Sentinel at most once per picture.
 func (s *session) findingsOf(ctx context.Context, p *picture, one *survey.Sentinel) findingsByMaster {
@@ -31,7 +31,7 @@ func (s *session) findingsOf(ctx context.Context, p *picture, one *survey.Sentin
 	if err != nil {
 		p.NotChecked = append(p.NotChecked, one.Address+": "+err.Error())
 		if why := watcherOf(one).SaveError; why != "" {
-			findings = append(findings, sentinel.Finding{Code: diagnosis.NotSaved, Level: sentinel.FindingWarning, Text: why})
+			findings = append(findings, status.Finding{Code: diagnosis.NotSaved, Level: status.FindingWarning, Text: why})
 		}
 	}
 	byMaster = findingsByMaster{}
@@ -78,15 +78,15 @@ func (s *session) addOwnFindings(ctx context.Context, p *picture, sentinels []su
 	}
 }
 
-func withCode(findings []sentinel.Finding, code string) []sentinel.Finding {
-	return slices.DeleteFunc(slices.Clone(findings), func(f sentinel.Finding) bool { return f.Code != code })
+func withCode(findings []status.Finding, code string) []status.Finding {
+	return slices.DeleteFunc(slices.Clone(findings), func(f status.Finding) bool { return f.Code != code })
 }
 
 // withFindings appends those that the list lacks.
-func withFindings(list, more []sentinel.Finding) []sentinel.Finding {
+func withFindings(list, more []status.Finding) []status.Finding {
 	for _, f := range more {
 		// A Sentinel's own finding can also have arrived through a peer.
-		isSame := func(x sentinel.Finding) bool { return x.Code == f.Code && x.Address == f.Address && x.Text == f.Text }
+		isSame := func(x status.Finding) bool { return x.Code == f.Code && x.Address == f.Address && x.Text == f.Text }
 		if !slices.ContainsFunc(list, isSame) {
 			list = append(list, f)
 		}
@@ -94,13 +94,13 @@ func withFindings(list, more []sentinel.Finding) []sentinel.Finding {
 	return list
 }
 
-func withProblems(problems sentinel.Problems, more []sentinel.Finding) sentinel.Problems {
-	return sentinel.ProblemsOf(withFindings(slices.Clone(problems), more))
+func withProblems(problems status.Problems, more []status.Finding) status.Problems {
+	return status.ProblemsOf(withFindings(slices.Clone(problems), more))
 }
 
 // ofUnknownClusters returns the findings about a Sentinel's clusters that have no known shard.
 // It includes only the named clusters, unless names is nil.
-func (all findingsByMaster) ofUnknownClusters(one *survey.Sentinel, names []string) (findings []sentinel.Finding) {
+func (all findingsByMaster) ofUnknownClusters(one *survey.Sentinel, names []string) (findings []status.Finding) {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		isWanted := names == nil || slices.Contains(names, name)
 		if name != "" && isWanted && one.Master(name) == nil {
@@ -112,11 +112,11 @@ func (all findingsByMaster) ofUnknownClusters(one *survey.Sentinel, names []stri
 
 // isAdvice reports whether a finding is about settings, and so would repeat on every run. The
 // placement of masters and of slots changes.
-func isAdvice(f sentinel.Finding) bool {
-	return f.Level == sentinel.FindingInfo && !slices.Contains([]string{"roles", "master-not-preferred", "slots-moving"}, f.Code)
+func isAdvice(f status.Finding) bool {
+	return f.Level == status.FindingInfo && !slices.Contains([]string{"roles", "master-not-preferred", "slots-moving"}, f.Code)
 }
 
-func findingNote(subject string, f sentinel.Finding) string {
+func findingNote(subject string, f status.Finding) string {
 	sign := fine
 	if f.IsProblem() {
 		sign = warning

@@ -9,7 +9,7 @@ import (
 
 	"gosentinel/internal/rules/diagnosis"
 	"gosentinel/internal/wire/resp"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 func newReadyGroup(t *testing.T) *scriptedGroup {
@@ -94,8 +94,8 @@ func TestStatusUsesEachSentinelsProxyErrors(t *testing.T) {
 
 // Rule: O-142.
 func TestStatusAddsTheErrorsOfStandaloneProxies(t *testing.T) {
-	reported := sentinel.Finding{Code: "proxy-error", Level: sentinel.FindingWarning, Master: "m", Address: "a:1", Text: "the proxy on a:1 is full"}
-	o := sentinel.Overview{Name: "m", State: "up", Problems: sentinel.ProblemsOf([]sentinel.Finding{reported})}
+	reported := status.Finding{Code: "proxy-error", Level: status.FindingWarning, Master: "m", Address: "a:1", Text: "the proxy on a:1 is full"}
+	o := status.Overview{Name: "m", State: "up", Problems: status.ProblemsOf([]status.Finding{reported})}
 	p := picture{Masters: []standing{{Overview: o, witness: witness{overview: o}}}}
 	for _, address := range []string{"a:1", "b:1"} {
 		p.Proxies = append(p.Proxies, proxyEndpoint{Name: "m", Address: address, Kind: "read-write", MasterError: "timeout", Standalone: address == "b:1"})
@@ -129,7 +129,7 @@ func TestNotesWrapBetweenWordsAndOutsideCommands(t *testing.T) {
 
 // Rule: O-65, O-142.
 func TestWatchLeadsWithTheDiagnosis(t *testing.T) {
-	p := &picture{Masters: []standing{{Overview: sentinel.Overview{Name: "m", Diagnosis: &sentinel.Diagnosis{Outage: "writes have stopped"}}}}}
+	p := &picture{Masters: []standing{{Overview: status.Overview{Name: "m", Diagnosis: &status.Diagnosis{Outage: "writes have stopped"}}}}}
 	for range 30 {
 		p.Masters[0].Diagnosis.Problems = append(p.Masters[0].Diagnosis.Problems, diagnosis.Problem{Cause: "a cause", Step: "A step"})
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/survey"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // The tables fit the terminal; what is piped is whole, and JSON has the API's names.
@@ -109,17 +109,17 @@ func TestShardOfTwoNames(t *testing.T) {
 
 // Rule: O-142.
 func TestStatusPrintsTheDiagnosis(t *testing.T) {
-	findings := []sentinel.Finding{
+	findings := []status.Finding{
 		{Code: "replica-down", Address: "h:1", Text: "replica h:1 is down"},
 		{Code: "peer-down", Address: "h:2", Text: "Sentinel h:2 is down"},
 		{Code: "no-candidate", Text: "no replica can be promoted: h:1: down"},
 	}
 	for i := range findings {
-		findings[i].Master, findings[i].Level = "mm", sentinel.FindingWarning
+		findings[i].Master, findings[i].Level = "mm", status.FindingWarning
 	}
-	o := sentinel.Overview{Name: "mm", State: "up", Problems: sentinel.ProblemsOf(findings)}
-	e := &sentinel.Explanation{ConnectionErrors: []sentinel.ConnectionError{
-		{Address: "h:1", Fault: sentinel.FaultRefused, Text: "Connection refused"}, {Address: "h:2", Fault: sentinel.FaultRefused, Text: "Connection refused"},
+	o := status.Overview{Name: "mm", State: "up", Problems: status.ProblemsOf(findings)}
+	e := &status.Explanation{ConnectionErrors: []status.ConnectionError{
+		{Address: "h:1", Fault: status.FaultRefused, Text: "Connection refused"}, {Address: "h:2", Fault: status.FaultRefused, Text: "Connection refused"},
 	}}
 	p := picture{Sentinels: []watcher{{}}, Masters: []standing{{Overview: o, witness: witness{overview: o, explanation: e}}}, Findings: findings}
 	p.diagnose()
@@ -130,7 +130,7 @@ func TestStatusPrintsTheDiagnosis(t *testing.T) {
 	}, p.diagnosisNotes(p.Masters))
 	require.Empty(t, p.findingNotes(p.Masters))
 
-	e.Service = &sentinel.Service{Proxied: true, InMinority: true}
+	e.Service = &status.Service{Proxied: true, InMinority: true}
 	p.diagnose()
 	require.Contains(t, p.diagnosisNotes(p.Masters)[0], "the proxies cannot write")
 	require.Equal(t, "no writes", p.Masters[0].word())

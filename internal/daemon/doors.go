@@ -23,6 +23,7 @@ import (
 	"gosentinel/internal/survey"
 	"gosentinel/internal/sys/strerror"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 const (
@@ -102,10 +103,10 @@ func (s *startup) makeWeb(p *service, core *sentinel.Core) {
 	}
 	var server *web.Server
 	options.Metrics = metrics.NewExporter(p.node.metrics, metrics.Source{
-		Masters:  func() ([]sentinel.Overview, error) { return server.Masters() },
-		Details:  func() ([]sentinel.Detail, error) { return server.Details() },
-		Vitals:   func() (sentinel.Vitals, error) { return server.Vitals() },
-		Clusters: func() ([]sentinel.ClusterOverview, error) { return server.Clusters(context.Background()) },
+		Masters:  func() ([]status.Overview, error) { return server.Masters() },
+		Details:  func() ([]status.Detail, error) { return server.Details() },
+		Vitals:   func() (status.Vitals, error) { return server.Vitals() },
+		Clusters: func() ([]status.ClusterOverview, error) { return server.Clusters(context.Background()) },
 		Info:     p.server.Info,
 		Failing:  p.history.Failing, Expiry: s.tls.expiry, Proxies: p.proxies.Status,
 		Version: Version, Revision: Revision, Redis: conf.RedisVersion,
@@ -141,7 +142,7 @@ const surveyTime = 2 * time.Second
 func (s *startup) viewsOf(p *service, looks *lookout) func(ctx context.Context, master string) (any, error) {
 	peers := &peerAsker{options: survey.Options{TLS: s.tls.following()}}
 	return func(ctx context.Context, master string) (any, error) {
-		var d sentinel.Detail
+		var d status.Detail
 		var login conf.Login
 		if err := looks.Look(ctx, func(c *sentinel.Core) { d, _ = c.Detail(master); login = c.PeerLogin() }); err != nil || d.Name == "" {
 			return nil, err

@@ -20,6 +20,7 @@ import (
 	"gosentinel/internal/daemon/logging"
 	"gosentinel/internal/daemon/web"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // HTTP is served where the file says, by the users that there are; reports have a
@@ -118,7 +119,7 @@ func TestLookout(t *testing.T) {
 // Rule: O-40.
 func TestReportsAreLogged(t *testing.T) {
 	w := newWorld(t, &testCore{}, nil)
-	r := sentinel.Report{ID: "1-a", Master: "mm", From: "a:1", To: "b:2", Role: "leader", Result: "unfinished"}
+	r := status.Report{ID: "1-a", Master: "mm", From: "a:1", To: "b:2", Role: "leader", Result: "unfinished"}
 	w.act(sentinel.KeepReport{Report: &r})
 	require.NotContains(t, strings.Join(w.log.Take(), "\n"), "Failover report")
 	r.Result = "switched"

@@ -9,6 +9,7 @@ import (
 	"gosentinel/internal/daemon/logging"
 	"gosentinel/internal/wire/escape"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // carryOut does what the core asks of the world, in order. Nothing here waits
@@ -107,7 +108,7 @@ func attributes(e sentinel.Event) (attrs []slog.Attr) {
 // report hands a report on, and logs one that is over.
 //
 // Rule: O-40.
-func (n *node) report(r *sentinel.Report) {
+func (n *node) report(r *status.Report) {
 	if r.Result != "unfinished" {
 		n.observe(func() { n.log.Info("Failover report " + r.ID + ": " + r.Headline()) })
 	}

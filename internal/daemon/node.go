@@ -14,6 +14,7 @@ import (
 	"gosentinel/internal/sys/safefile"
 	"gosentinel/internal/wire/command"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // machine is the core as the loop drives it: *sentinel.Core, or that wrapped by
@@ -66,7 +67,7 @@ type links interface {
 // watcher is who follows what happens. Its methods must not block.
 type watcher interface {
 	Event(e sentinel.Event)
-	Report(r *sentinel.Report)
+	Report(r *status.Report)
 }
 
 // nodeOptions are what a node needs. MakeCore, Clock, Log, SetLogLevel, Exit and

@@ -9,6 +9,7 @@ import (
 	"gosentinel/internal/daemon/observer"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 const (
@@ -36,7 +37,7 @@ func newHistoryFeed(store *history.Store, log *slog.Logger) *historyFeed {
 	return &historyFeed{func(string) bool { return false }, store, guard, observer.NewQueue(guard, maxPendingUpdates)}
 }
 
-func (f *historyFeed) report(r *sentinel.Report) { f.queue.Put(func() { f.store.Keep(r) }) }
+func (f *historyFeed) report(r *status.Report) { f.queue.Put(func() { f.store.Keep(r) }) }
 
 // command replies to SENTINEL HISTORY on the client's goroutine. It flushes first,
 // so that a client finds the report of a change that it has just made.
@@ -76,7 +77,7 @@ func newEventFeed(sink eventSink, log *slog.Logger) *eventFeed {
 
 func (f *eventFeed) event(e sentinel.Event) { f.put(func() { f.sink.Event(e) }) }
 
-func (f *eventFeed) report(r *sentinel.Report) { f.put(func() { f.sink.Report(r) }) }
+func (f *eventFeed) report(r *status.Report) { f.put(func() { f.sink.Report(r) }) }
 
 func (f *eventFeed) put(update func()) {
 	queued := f.queue.Put(func() {
@@ -99,7 +100,7 @@ func (p *service) Event(e sentinel.Event) {
 }
 
 // Report implements watcher.
-func (p *service) Report(r *sentinel.Report) {
+func (p *service) Report(r *status.Report) {
 	p.reports.report(r)
 	if p.events != nil {
 		p.events.report(r)

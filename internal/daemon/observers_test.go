@@ -14,14 +14,15 @@ import (
 	"gosentinel/internal/daemon/observer"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // funcSink calls itself with the kind of each update.
 type funcSink func(kind string)
 
-func (f funcSink) Event(sentinel.Event)    { f("event") }
-func (f funcSink) Report(*sentinel.Report) { f("report") }
-func (f funcSink) Gap()                    { f("gap") }
+func (f funcSink) Event(sentinel.Event)  { f("event") }
+func (f funcSink) Report(*status.Report) { f("report") }
+func (f funcSink) Gap()                  { f("gap") }
 
 // Rule: O-7a.
 func TestObserverPanicsDoNotStopTheLoop(t *testing.T) {
@@ -32,7 +33,7 @@ func TestObserverPanicsDoNotStopTheLoop(t *testing.T) {
 			}
 			return []sentinel.Effect{
 				{Action: sentinel.Emit{Event: sentinel.Event{Name: "+sdown", Level: sentinel.LevelNotice}}},
-				{Action: sentinel.KeepReport{Report: &sentinel.Report{Result: "switched"}}},
+				{Action: sentinel.KeepReport{Report: &status.Report{Result: "switched"}}},
 				{Action: sentinel.SetLogLevel{Level: "debug"}},
 			}
 		}}
@@ -64,7 +65,7 @@ func TestStalledObserverDropsUpdatesAndReportsAGap(t *testing.T) {
 		var got []string
 		feed := newEventFeed(funcSink(func(kind string) { <-release; got = append(got, kind) }), slog.New(slog.DiscardHandler))
 		defer feed.queue.Close()
-		feed.report(&sentinel.Report{})
+		feed.report(&status.Report{})
 		synctest.Wait()
 		for range maxPendingUpdates + 10 {
 			feed.event(sentinel.Event{})
@@ -89,7 +90,7 @@ func TestHistoryCommand(t *testing.T) {
 				return true
 			})
 		}
-		feed.report(&sentinel.Report{ID: "1", Master: "mm"})
+		feed.report(&status.Report{ID: "1", Master: "mm"})
 		require.Len(t, ask("mm").Elems, 1)
 		require.Equal(t, resp.Err("ERR internal error; see the Sentinel log"), ask("other"))
 	})

@@ -6,6 +6,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/survey"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // reportPeers queries the other Sentinels for their reports, with the peers' login.
@@ -24,20 +25,20 @@ func (p *reportPeers) Addresses(ctx context.Context, master string) (map[string]
 	return addresses, nil
 }
 
-func (p *reportPeers) History(ctx context.Context, address, master string, limit int) ([]sentinel.Report, error) {
+func (p *reportPeers) History(ctx context.Context, address, master string, limit int) ([]status.Report, error) {
 	asker, err := p.asker(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return retryOnce(func() ([]sentinel.Report, error) { return asker.History(ctx, address, master, limit) })
+	return retryOnce(func() ([]status.Report, error) { return asker.History(ctx, address, master, limit) })
 }
 
-func (p *reportPeers) Report(ctx context.Context, address, id string) (*sentinel.Report, error) {
+func (p *reportPeers) Report(ctx context.Context, address, id string) (*status.Report, error) {
 	asker, err := p.asker(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return retryOnce(func() (*sentinel.Report, error) { return asker.Report(ctx, address, id) })
+	return retryOnce(func() (*status.Report, error) { return asker.Report(ctx, address, id) })
 }
 
 // retryOnce repeats a query that had no reply. After a peer's restart, only a query shows that the

@@ -4,20 +4,20 @@ import (
 	"cmp"
 	"slices"
 
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // Outage is what became of one outage or change of a master: the report of whoever
 // knows most, the leader's if there is one, and those of all.
 type Outage struct {
-	sentinel.Report
+	status.Report
 	Told []Account `json:"told"`
 }
 
 // Account is the report of one Sentinel.
 type Account struct {
 	Sentinel string `json:"sentinel"` // its address
-	sentinel.Report
+	status.Report
 	Clock, ClockError int64 `json:"-"` // ms that its clock is ahead of ours, give or take
 }
 
@@ -25,7 +25,7 @@ type Account struct {
 func (a *Account) LocalBegan() int64 { return int64(a.Began) - a.Clock }
 
 // WonElection reports whether the Sentinel led the failover, or recorded one that a cluster made.
-func WonElection(r *sentinel.Report) bool {
+func WonElection(r *status.Report) bool {
 	_, promoted := r.Phases["promote_us"]
 	return r.Role == "leader" || r.Cause == "cluster" && promoted
 }
@@ -87,7 +87,7 @@ func file(all []Outage, a Account) []Outage {
 
 // knowsMoreThan prefers the leader's report. Without one it prefers the earliest report of the
 // switch, because a Sentinel that was down records the time at which it returned.
-func (a *Account) knowsMoreThan(r *sentinel.Report) bool {
+func (a *Account) knowsMoreThan(r *status.Report) bool {
 	switch {
 	case a.Loss != "":
 		return true

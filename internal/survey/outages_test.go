@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // Outages in which nobody stood for election are told apart by time.
@@ -14,8 +14,8 @@ import (
 // Rule: O-37.
 func TestFile(t *testing.T) {
 	var all []Outage
-	at := func(master string, epoch uint64, began sentinel.Moment) {
-		all = file(all, Account{Report: sentinel.Report{Master: master, Epoch: epoch, Began: began}})
+	at := func(master string, epoch uint64, began status.Moment) {
+		all = file(all, Account{Report: status.Report{Master: master, Epoch: epoch, Began: began}})
 	}
 	at("a", 0, 10_000)
 	at("a", 0, 10_000+sameOutage)
@@ -34,12 +34,12 @@ func TestFile(t *testing.T) {
 // Rule: O-37.
 func TestLateReportIsNoSecondFailover(t *testing.T) {
 	switched := func(by, role string, epoch uint64, to string) Account {
-		return Account{Sentinel: by, Report: sentinel.Report{Master: "mm", Role: role, Result: "switched", Epoch: epoch, To: to}}
+		return Account{Sentinel: by, Report: status.Report{Master: "mm", Role: role, Result: "switched", Epoch: epoch, To: to}}
 	}
 	led, late := switched("s1", "leader", 2, "b"), switched("s3", "observer", 3, "b")
 	ofOther := late
 	ofOther.Master = "other"
-	confirmed := Account{Sentinel: "s1", Report: sentinel.Report{Master: "mm", Role: "leader", Result: "confirmed", Epoch: 3}}
+	confirmed := Account{Sentinel: "s1", Report: status.Report{Master: "mm", Role: "leader", Result: "confirmed", Epoch: 3}}
 	for name, tc := range map[string]struct {
 		accounts []Account
 		want     []string // the epoch, result and number of reports of each entry
@@ -69,20 +69,20 @@ func TestLateReportIsNoSecondFailover(t *testing.T) {
 // Rule: O-144.
 func TestHistoryHidesOnlyRoutineEntries(t *testing.T) {
 	down := map[string]int64{"detect_us": 1}
-	starting := sentinel.Report{Startup: true, Result: "recovered", Phases: down}
-	recovered := sentinel.Report{Result: "recovered", Phases: down}
+	starting := status.Report{Startup: true, Result: "recovered", Phases: down}
+	recovered := status.Report{Result: "recovered", Phases: down}
 	for _, tc := range []struct {
-		reports   []sentinel.Report
+		reports   []status.Report
 		isRoutine bool
 	}{
-		{[]sentinel.Report{starting, starting}, true},
-		{[]sentinel.Report{{Startup: true, Role: "leader", Result: "recovered"}, recovered}, true},
-		{[]sentinel.Report{{Result: "confirmed"}}, true},
-		{[]sentinel.Report{starting, recovered}, false},
-		{[]sentinel.Report{{Result: "confirmed", Phases: down}}, false},
-		{[]sentinel.Report{{Result: "switched"}}, false},
-		{[]sentinel.Report{{Startup: true, Result: "unfinished"}}, false},
-		{[]sentinel.Report{{Startup: true, Result: "switched", Loss: sentinel.LossBestCopy}}, false},
+		{[]status.Report{starting, starting}, true},
+		{[]status.Report{{Startup: true, Role: "leader", Result: "recovered"}, recovered}, true},
+		{[]status.Report{{Result: "confirmed"}}, true},
+		{[]status.Report{starting, recovered}, false},
+		{[]status.Report{{Result: "confirmed", Phases: down}}, false},
+		{[]status.Report{{Result: "switched"}}, false},
+		{[]status.Report{{Startup: true, Result: "unfinished"}}, false},
+		{[]status.Report{{Startup: true, Result: "switched", Loss: status.LossBestCopy}}, false},
 	} {
 		var all []Outage
 		for _, r := range tc.reports {
@@ -94,8 +94,8 @@ func TestHistoryHidesOnlyRoutineEntries(t *testing.T) {
 
 // Rule: O-37.
 func TestLateReportDoesNotDateTheFailover(t *testing.T) {
-	switched := func(role string, began sentinel.Moment) Account {
-		return Account{Report: sentinel.Report{Master: "mm", Role: role, Result: "switched", Epoch: 2, To: "b", Began: began}}
+	switched := func(role string, began status.Moment) Account {
+		return Account{Report: status.Report{Master: "mm", Role: role, Result: "switched", Epoch: 2, To: "b", Began: began}}
 	}
 	late, voter, leader := switched("observer", 90_000), switched("voter", 1000), switched("leader", 1200)
 	require.Equal(t, voter.Report, MergeReports([]Account{late, voter})[0].Report)

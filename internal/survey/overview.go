@@ -1,14 +1,14 @@
 package survey
 
-import "gosentinel/sentinel"
+import "gosentinel/sentinel/status"
 
 // Overview is what a Sentinel says of one master, after a query with Explain, in the
 // figures of the HTTP API. What it does not tell is 0.
 //
 // Rule: O-26.
-func (s *Sentinel) Overview(m *Master) sentinel.Overview {
+func (s *Sentinel) Overview(m *Master) status.Overview {
 	f := m.Fields
-	o := sentinel.Overview{
+	o := status.Overview{
 		Name: m.Name, State: m.State(), Address: f.Address(), RunID: f["runid"], Epoch: uint64(f.Number("config-epoch")),
 		Replicas: int(f.Number("num-slaves")), Sentinels: int(f.Number("num-other-sentinels")) + 1,
 		Quorum: int(f.Number("quorum")), LastPongMS: f.Number("last-ok-ping-reply"),
@@ -21,7 +21,7 @@ func (s *Sentinel) Overview(m *Master) sentinel.Overview {
 		return o
 	}
 	o.Ready, o.Verdict, o.Why, o.Address = e.Ready, e.Verdict, e.Sentence, e.Address
-	o.Sync, o.Health = e.Sync, sentinel.HealthOf(e.ServerProblems)
+	o.Sync, o.Health = e.Sync, status.HealthOf(e.ServerProblems)
 	o.NeverReplied = e.NeverReplied
 	if e.Service != nil {
 		o.SpareHosts = e.Service.SpareHosts

@@ -10,7 +10,7 @@ import (
 
 	"gosentinel/internal/base/plural"
 	"gosentinel/internal/rules/advice"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // These are users that init creates. admin has the same password on the Sentinels and the nodes.
@@ -27,7 +27,7 @@ const recentLoginSeconds = 15
 // does not return it. s must have been queried with Explain. If shards is not empty, only their clusters count.
 //
 // Rule: O-150.
-func (a *Asker) RefusedProxies(ctx context.Context, s *Sentinel, shards []string) (findings []sentinel.Finding) {
+func (a *Asker) RefusedProxies(ctx context.Context, s *Sentinel, shards []string) (findings []status.Finding) {
 	if a.options.User != adminUser {
 		return nil // any other user would only add a denial to each log
 	}
@@ -42,7 +42,7 @@ func (a *Asker) RefusedProxies(ctx context.Context, s *Sentinel, shards []string
 		}
 		cause := "the nodes reject the password of the proxy on " + where + ", and possibly on others"
 		step := "Copy the current clients/proxy-" + cluster + ".conf to each such application host, and install it there with gosentinel install-proxy"
-		findings = append(findings, sentinel.Finding{Code: "proxy-refused", Level: sentinel.FindingWarning, Master: cluster,
+		findings = append(findings, status.Finding{Code: "proxy-refused", Level: status.FindingWarning, Master: cluster,
 			Text: advice.Sentences(cause, step), Step: step})
 	}
 	return findings

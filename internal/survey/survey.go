@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gosentinel/internal/wire/reply"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // Query is what Survey asks.
@@ -110,7 +110,7 @@ type Master struct {
 	Quorum    string   // what CKQUORUM says
 	QuorumOK  bool
 	// Explanation is there after a query with Explain; nil if there is none.
-	Explanation *sentinel.Explanation
+	Explanation *status.Explanation
 }
 
 // State is up, suspected, down or failing_over.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // Views are what each Sentinel says of one master, in the form that programs
@@ -12,9 +12,9 @@ import (
 //
 // Rule: O-26.
 type Views struct {
-	Master    string          `json:"master"`
-	At        sentinel.Moment `json:"at"`
-	Sentinels []View          `json:"sentinels"`
+	Master    string        `json:"master"`
+	At        status.Moment `json:"at"`
+	Sentinels []View        `json:"sentinels"`
 }
 
 // View is what one Sentinel says. What is not known is absent.
@@ -56,7 +56,7 @@ func (a *Asker) Views(ctx context.Context, master string, addresses []string) Vi
 // Views gives what a Deep query has found out about one master.
 func (s *Survey) Views(master string) Views {
 	t := s.table(master)
-	v := Views{Master: master, At: sentinel.Moment(s.At.UnixMilli()), Sentinels: make([]View, len(s.Sentinels))}
+	v := Views{Master: master, At: status.Moment(s.At.UnixMilli()), Sentinels: make([]View, len(s.Sentinels))}
 	for i := range s.Sentinels {
 		v.Sentinels[i] = viewOf(&s.Sentinels[i])
 	}

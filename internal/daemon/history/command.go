@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"gosentinel/internal/wire/resp"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // How many reports SENTINEL HISTORY lists.
@@ -23,10 +23,10 @@ func (s *Store) Command(args [][]byte, watched, isCluster func(name string) bool
 	for _, a := range args[2:] {
 		words = append(words, string(a))
 	}
-	render := (*sentinel.Report).Headline
-	whole := (*sentinel.Report).Text
+	render := (*status.Report).Headline
+	whole := (*status.Report).Text
 	if n := len(words); n > 0 && strings.EqualFold(words[n-1], "JSON") {
-		render, whole = (*sentinel.Report).JSON, (*sentinel.Report).JSON
+		render, whole = (*status.Report).JSON, (*status.Report).JSON
 		words = words[:n-1]
 	}
 	if len(words) == 2 && strings.EqualFold(words[0], "ID") {

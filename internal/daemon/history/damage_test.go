@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 const (
@@ -21,7 +21,7 @@ const (
 )
 
 // session opens the file, keeps some reports and closes it. It returns the store and its log.
-func session(path string, size int64, reports ...*sentinel.Report) (*Store, string) {
+func session(path string, size int64, reports ...*status.Report) (*Store, string) {
 	var log bytes.Buffer
 	s := New()
 	s.Open(Options{Path: path, Size: size, Sentinel: ownID, Log: slog.New(slog.NewTextHandler(&log, nil))})
@@ -123,7 +123,7 @@ func TestLongReportsAreShortenedToFit(t *testing.T) {
 	for _, size := range []int64{64 << 10, DefaultSize} {
 		long := report(1, "m", "switched")
 		for range 200 {
-			long.Marks = append(long.Marks, sentinel.Mark{Text: strings.Repeat("<", 1000)}) // 6 bytes each in JSON
+			long.Marks = append(long.Marks, status.Mark{Text: strings.Repeat("<", 1000)}) // 6 bytes each in JSON
 		}
 		path := fileWith(t, "")
 		session(path, size, long)
@@ -143,7 +143,7 @@ func TestLongReportsAreShortenedToFit(t *testing.T) {
 func TestUnreadableReportsAreNotWritten(t *testing.T) {
 	farFuture := report(2, "m", "switched")
 	farFuture.Began = 1 << 50 // RFC 3339 has no such year
-	for _, r := range []*sentinel.Report{report(1, strings.Repeat("m", maxLine), "switched"), farFuture} {
+	for _, r := range []*status.Report{report(1, strings.Repeat("m", maxLine), "switched"), farFuture} {
 		path := fileWith(t, "")
 		_, log := session(path, 0, r, report(3, "m", "switched"))
 		require.Contains(t, log, "cannot write report "+r.ID)

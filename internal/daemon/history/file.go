@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"gosentinel/internal/daemon/observer"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // DefaultSize is how many bytes each of the two files may have, if nothing else is
@@ -36,7 +36,7 @@ type file struct {
 	header   []byte // the first line, with its line feed
 	log      *slog.Logger
 	open     func(name string, flag int, perm os.FileMode) (*os.File, error)
-	queue    chan *sentinel.Report
+	queue    chan *status.Report
 	done     chan struct{}
 	failing  atomic.Bool
 
@@ -70,7 +70,7 @@ func (s *Store) Open(o Options) {
 	head, _ := json.Marshal(header{formatVersion, o.Sentinel}) // cannot fail
 	f := &file{
 		path: o.Path, most: cmp.Or(o.Size, DefaultSize), sentinel: o.Sentinel, header: append(head, '\n'), log: o.Log,
-		queue: make(chan *sentinel.Report, maxWaiting), done: make(chan struct{}),
+		queue: make(chan *status.Report, maxWaiting), done: make(chan struct{}),
 	}
 	f.open = o.OpenFile
 	if f.open == nil {
@@ -115,7 +115,7 @@ func (s *Store) Close() {
 }
 
 // write queues a report; with too many waiting it is lost to the file.
-func (f *file) write(r *sentinel.Report) {
+func (f *file) write(r *status.Report) {
 	select {
 	case f.queue <- r:
 	default:
@@ -131,7 +131,7 @@ func (f *file) fail(err error) {
 }
 
 // append writes a report, after a header if the file is new.
-func (f *file) append(r *sentinel.Report) {
+func (f *file) append(r *status.Report) {
 	line, err := encodeLine(r, int(min(maxLine, f.most-int64(len(f.header)))))
 	if err != nil {
 		f.fail(fmt.Errorf("cannot write report %s: %w", r.ID, err))

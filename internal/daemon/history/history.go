@@ -5,7 +5,7 @@ import (
 	"strings"
 	"sync"
 
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // Bounds of what is in memory.
@@ -27,7 +27,7 @@ type Store struct {
 
 // entry is a report with the length of its line of JSON.
 type entry struct {
-	report *sentinel.Report
+	report *status.Report
 	size   int
 	lossy  bool // an earlier version wrote it, with U+FFFD for each byte that was not UTF-8
 }
@@ -46,7 +46,7 @@ func New() *Store { return &Store{} }
 
 // Keep takes a report, in place of an earlier one with the same ID. It must not be
 // changed any more.
-func (s *Store) Keep(r *sentinel.Report) {
+func (s *Store) Keep(r *status.Report) {
 	s.put(entry{report: r, size: len(r.JSON())})
 	if s.file != nil {
 		s.file.write(r)
@@ -76,15 +76,15 @@ func (s *Store) put(e entry) {
 
 // Query says which reports are wanted; the zero Query all.
 type Query struct {
-	Master  string          // "" = of all masters
-	Cluster bool            // Master is the name of a Redis Cluster, and selects all its shards
-	Result  string          // "" = any
-	Since   sentinel.Moment // that began then or later
-	Limit   int             // at most; 0 = all that are kept
+	Master  string        // "" = of all masters
+	Cluster bool          // Master is the name of a Redis Cluster, and selects all its shards
+	Result  string        // "" = any
+	Since   status.Moment // that began then or later
+	Limit   int           // at most; 0 = all that are kept
 }
 
 // List gives the reports that q wants, the newest first.
-func (s *Store) List(q Query) (found []*sentinel.Report) {
+func (s *Store) List(q Query) (found []*status.Report) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := len(s.entries) - 1; i >= 0 && (q.Limit == 0 || len(found) < q.Limit); i-- {
@@ -97,7 +97,7 @@ func (s *Store) List(q Query) (found []*sentinel.Report) {
 }
 
 // Find gives the report with an ID, nil if there is none.
-func (s *Store) Find(id string) *sentinel.Report {
+func (s *Store) Find(id string) *status.Report {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, e := range s.entries {

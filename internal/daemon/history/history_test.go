@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/wire/resp"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 const (
@@ -22,11 +22,11 @@ const (
 	tick     = time.Millisecond
 )
 
-func report(n int, master, result string) *sentinel.Report {
-	return &sentinel.Report{
+func report(n int, master, result string) *status.Report {
+	return &status.Report{
 		ID: fmt.Sprintf("%d-aaaaaaaa", n), Master: master, Cause: "down", Role: "leader", Result: result, From: "10.0.0.1:6379", To: "10.0.0.2:6379",
-		Epoch: uint64(n), Began: sentinel.Moment(n * 1000), Ended: sentinel.Moment(n*1000 + 500), Phases: map[string]int64{"writable_us": 8900},
-		Marks: []sentinel.Mark{{At: 0, Code: "sdown", Who: "us", Text: "we see it down"}},
+		Epoch: uint64(n), Began: status.Moment(n * 1000), Ended: status.Moment(n*1000 + 500), Phases: map[string]int64{"writable_us": 8900},
+		Marks: []status.Mark{{At: 0, Code: "sdown", Who: "us", Text: "we see it down"}},
 	}
 }
 
@@ -51,7 +51,7 @@ func TestCommand(t *testing.T) {
 	require.Equal(t, []string{first}, texts(ask("a limit 1")))
 	require.Len(t, ask("a").Elems, 2)
 	require.Empty(t, ask("c").Elems)
-	var r sentinel.Report
+	var r status.Report
 	require.NoError(t, json.Unmarshal([]byte(texts(ask("LIMIT 1 JSON"))[0]), &r))
 	require.Equal(t, report(3, "a", "switched"), &r)
 	require.Equal(t, first+", 1970-01-01T00:00:03.000Z, 3-aaaaaaaa\n         0  we see it down\n", ask("id 3-aaaaaaaa").Str)

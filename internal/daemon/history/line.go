@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"gosentinel/internal/wire/escape"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 const (
@@ -22,7 +22,7 @@ const (
 
 // record is a report as one line of the file.
 type record struct {
-	sentinel.Report
+	status.Report
 	// Escaped is set if strings are in the notation of package escape. Files from
 	// earlier versions never have it, and their strings are literal.
 	Escaped bool `json:"escaped,omitempty"`
@@ -32,7 +32,7 @@ type record struct {
 // shortens a report that does not fit: first its texts, then its lists.
 //
 // Rule: O-41.
-func encodeLine(r *sentinel.Report, limit int) ([]byte, error) {
+func encodeLine(r *status.Report, limit int) ([]byte, error) {
 	line := marshal(r)
 	if len(line) > limit {
 		r = truncateTexts(r)
@@ -50,7 +50,7 @@ func encodeLine(r *sentinel.Report, limit int) ([]byte, error) {
 	return line, err
 }
 
-func marshal(r *sentinel.Report) []byte {
+func marshal(r *status.Report) []byte {
 	line, _ := escape.Marshal(record{Report: *r}) // encodeLine detects a failure
 	if bytes.Contains(line, []byte(`\\x`)) {
 		line, _ = escape.Marshal(record{Report: *r, Escaped: true})
@@ -59,7 +59,7 @@ func marshal(r *sentinel.Report) []byte {
 }
 
 // truncateTexts returns a copy of r in which free text has at most maxText bytes.
-func truncateTexts(r *sentinel.Report) *sentinel.Report {
+func truncateTexts(r *status.Report) *status.Report {
 	truncate := func(text *string) {
 		if len(*text) > maxText {
 			*text = strings.ToValidUTF8((*text)[:maxText], "") + "..."

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"gosentinel/internal/base/plural"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // padding is ignored around a line: white space, a byte order mark, and the NUL
@@ -109,7 +109,7 @@ func (s *Store) loadLine(line []byte, sc *scan) error {
 	}
 	sc.ours = true
 	if r := e.report; r.Result == "unfinished" {
-		r.Marks = append(r.Marks, sentinel.Mark{Code: "ended", Who: "us", Text: "this Sentinel stopped before the outage or failover ended"})
+		r.Marks = append(r.Marks, status.Mark{Code: "ended", Who: "us", Text: "this Sentinel stopped before the outage or failover ended"})
 	}
 	s.put(e)
 	return nil

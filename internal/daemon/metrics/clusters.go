@@ -3,7 +3,7 @@ package metrics
 import (
 	dto "github.com/prometheus/client_model/go"
 
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // clusterColumns are metrics that each Redis Cluster has.
@@ -11,19 +11,19 @@ import (
 // Rule: CL-84.
 var clusterColumns = []struct {
 	name, help string
-	value      func(c *sentinel.ClusterOverview) int
+	value      func(c *status.ClusterOverview) int
 }{
-	{"gosentinel_cluster_masters", "Number of shards in the Redis Cluster.", func(c *sentinel.ClusterOverview) int { return len(c.Shards) }},
-	{"gosentinel_cluster_masters_up", "Number of cluster masters that this Sentinel sees as up.", func(c *sentinel.ClusterOverview) int { return c.Up }},
-	{"gosentinel_cluster_masters_needed", "Number of masters that must be up for a cluster election.", func(c *sentinel.ClusterOverview) int { return c.Needed }},
-	{"gosentinel_cluster_slots_covered", "Number of assigned hash slots, out of 16384.", func(c *sentinel.ClusterOverview) int { return c.Covered }},
-	{"gosentinel_cluster_slots_open", "Number of hash slots being migrated.", func(c *sentinel.ClusterOverview) int { return c.Open }},
-	{"gosentinel_cluster_nodes", "Number of nodes in all shards of the cluster.", func(c *sentinel.ClusterOverview) int { return c.Nodes }},
-	{"gosentinel_cluster_nodes_up", "Number of cluster nodes that this Sentinel sees as up.", func(c *sentinel.ClusterOverview) int { return c.NodesUp }},
+	{"gosentinel_cluster_masters", "Number of shards in the Redis Cluster.", func(c *status.ClusterOverview) int { return len(c.Shards) }},
+	{"gosentinel_cluster_masters_up", "Number of cluster masters that this Sentinel sees as up.", func(c *status.ClusterOverview) int { return c.Up }},
+	{"gosentinel_cluster_masters_needed", "Number of masters that must be up for a cluster election.", func(c *status.ClusterOverview) int { return c.Needed }},
+	{"gosentinel_cluster_slots_covered", "Number of assigned hash slots, out of 16384.", func(c *status.ClusterOverview) int { return c.Covered }},
+	{"gosentinel_cluster_slots_open", "Number of hash slots being migrated.", func(c *status.ClusterOverview) int { return c.Open }},
+	{"gosentinel_cluster_nodes", "Number of nodes in all shards of the cluster.", func(c *status.ClusterOverview) int { return c.Nodes }},
+	{"gosentinel_cluster_nodes_up", "Number of cluster nodes that this Sentinel sees as up.", func(c *status.ClusterOverview) int { return c.NodesUp }},
 }
 
 // clusterFamilies has all metrics of Redis Clusters; there are few.
-func clusterFamilies(all []sentinel.ClusterOverview) (out []*dto.MetricFamily) {
+func clusterFamilies(all []status.ClusterOverview) (out []*dto.MetricFamily) {
 	take := func(f *family) {
 		if x := f.take(); x != nil {
 			out = append(out, x)

@@ -16,16 +16,16 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"gosentinel/internal/wire/reply"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // Source is where the values come from. An error of Masters, Details and Clusters is that
 // of the scrape.
 type Source struct {
-	Masters  func() ([]sentinel.Overview, error)
-	Details  func() ([]sentinel.Detail, error) // used with the level "instances" only
-	Clusters func() ([]sentinel.ClusterOverview, error)
-	Vitals   func() (sentinel.Vitals, error)
+	Masters  func() ([]status.Overview, error)
+	Details  func() ([]status.Detail, error) // used with the level "instances" only
+	Clusters func() ([]status.ClusterOverview, error)
+	Vitals   func() (status.Vitals, error)
 	Info     func() string               // INFO but for its sentinel section
 	Failing  func() bool                 // reports cannot be written
 	Expiry   func() map[string]time.Time // when the certificates end, by their use; none without TLS
@@ -75,7 +75,7 @@ func (e *Exporter) Gather() (out []*dto.MetricFamily, done func(), err error) {
 		}
 	}()
 	fail := func(err error) ([]*dto.MetricFamily, func(), error) { return nil, e.mu.Unlock, err }
-	var all []sentinel.Overview
+	var all []status.Overview
 	if e.level != "process" {
 		if all, err = e.source.Masters(); err != nil {
 			return fail(err)
@@ -153,7 +153,7 @@ var fromINFO = []struct {
 }
 
 // vital are the metrics of the process that are worked out at each scrape.
-func (e *Exporter) vital(v *sentinel.Vitals) (out []*dto.MetricFamily) {
+func (e *Exporter) vital(v *status.Vitals) (out []*dto.MetricFamily) {
 	one := func(name, help string, kind dto.MetricType, value float64, labels ...string) {
 		var names, values []string
 		for i := 0; i+1 < len(labels); i += 2 {
@@ -235,7 +235,7 @@ func (e *Exporter) instanceInfo(info map[string]string) *dto.MetricFamily {
 	return f.take()
 }
 
-func votes(v *sentinel.Vitals) *dto.MetricFamily {
+func votes(v *status.Vitals) *dto.MetricFamily {
 	f := newFamily("gosentinel_votes_total", "Vote requests handled by this Sentinel.", dto.MetricType_COUNTER, "result")
 	for i, result := range []string{"refused", "stale", "renewed", "cast"} {
 		f.add(float64(v.Votes[i]), result)
@@ -243,7 +243,7 @@ func votes(v *sentinel.Vitals) *dto.MetricFamily {
 	return f.take()
 }
 
-func elections(v *sentinel.Vitals) *dto.MetricFamily {
+func elections(v *status.Vitals) *dto.MetricFamily {
 	f := newFamily("gosentinel_elections_total", "Elections started by this Sentinel.", dto.MetricType_COUNTER, "result")
 	f.add(float64(v.ElectionsWon), "won")
 	f.add(float64(v.ElectionsLost), "lost")
@@ -252,11 +252,11 @@ func elections(v *sentinel.Vitals) *dto.MetricFamily {
 	return f.take()
 }
 
-func links(v *sentinel.Vitals) *dto.MetricFamily {
+func links(v *status.Vitals) *dto.MetricFamily {
 	f := newFamily("gosentinel_links", "Number of command connections to instances and peers.", dto.MetricType_GAUGE, "kind", "state")
 	for _, of := range []struct {
 		kind  string
-		links sentinel.LinkCounts
+		links status.LinkCounts
 	}{{"master", v.MasterLinks}, {"replica", v.ReplicaLinks}, {"sentinel", v.SentinelLinks}} {
 		f.add(float64(of.links.Up), of.kind, "up")
 		f.add(float64(of.links.Opening), of.kind, "opening")

@@ -12,23 +12,23 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/rules/diagnosis"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
-func masterNamed(name string) sentinel.Overview {
+func masterNamed(name string) status.Overview {
 	lag := int64(5)
-	return sentinel.Overview{
+	return status.Overview{
 		Name: name, Address: "[::1]:6379", Replicas: 2, OKReplicas: 1, Sentinels: 3, OKSentinels: 3, Quorum: 2, Quorate: "OK", QuorateOK: true,
-		LastPongMS: 1500, LagBytes: &lag, SwitchedAt: 2000, Ready: true, DownAfterMS: 1000, Resources: &sentinel.ServerResources{},
-		Failovers: sentinel.FailoverCounts{Switched: 1, LedLast: true, Duration: time.Second, Measured: true},
-		Journal:   sentinel.JournalReach{Oldest: 1, Newest: 2},
-		Diagnosis: &sentinel.Diagnosis{Problems: []diagnosis.Problem{{Code: "host-loss"}, {Code: "host-loss"}}},
-		Problems:  sentinel.Problems{{Master: name, Code: "host-loss", Text: "one host"}, {Master: name, Code: "host-loss", Text: "another"}},
+		LastPongMS: 1500, LagBytes: &lag, SwitchedAt: 2000, Ready: true, DownAfterMS: 1000, Resources: &status.ServerResources{},
+		Failovers: status.FailoverCounts{Switched: 1, LedLast: true, Duration: time.Second, Measured: true},
+		Journal:   status.JournalReach{Oldest: 1, Newest: 2},
+		Diagnosis: &status.Diagnosis{Problems: []diagnosis.Problem{{Code: "host-loss"}, {Code: "host-loss"}}},
+		Problems:  status.Problems{{Master: name, Code: "host-loss", Text: "one host"}, {Master: name, Code: "host-loss", Text: "another"}},
 	}
 }
 
 // exporterOf exports what is in all.
-func exporterOf(level string, all *[]sentinel.Overview) *Exporter {
+func exporterOf(level string, all *[]status.Overview) *Exporter {
 	p := NewProcess()
 	p.Turned(time.Millisecond, time.Second)
 	p.Told("tick")
@@ -37,20 +37,20 @@ func exporterOf(level string, all *[]sentinel.Overview) *Exporter {
 	p.LookedUp(true)
 	p.Script("ok")
 	p.Served("/livez", "200")
-	p.Reported(&sentinel.Report{Master: "m", Role: "leader", Cause: "down", Result: "switched", Phases: map[string]int64{"writable_us": 8900}})
+	p.Reported(&status.Report{Master: "m", Role: "leader", Cause: "down", Result: "switched", Phases: map[string]int64{"writable_us": 8900}})
 	return NewExporter(p, Source{
-		Masters: func() ([]sentinel.Overview, error) { return *all, nil },
-		Details: func() ([]sentinel.Detail, error) {
+		Masters: func() ([]status.Overview, error) { return *all, nil },
+		Details: func() ([]status.Detail, error) {
 			age, lag := int64(9), int64(1)
-			return []sentinel.Detail{{
-				Overview: (*all)[0], SentinelList: []sentinel.PeerDetail{{Address: "10.0.0.1:26379"}},
-				ReplicaList: []sentinel.ReplicaDetail{{Standing: sentinel.Standing{Replica: "r:1", InfoAgeMS: &age}, LagBytes: &lag}},
+			return []status.Detail{{
+				Overview: (*all)[0], SentinelList: []status.PeerDetail{{Address: "10.0.0.1:26379"}},
+				ReplicaList: []status.ReplicaDetail{{Standing: status.Standing{Replica: "r:1", InfoAgeMS: &age}, LagBytes: &lag}},
 			}}, nil
 		},
-		Clusters: func() ([]sentinel.ClusterOverview, error) {
-			return []sentinel.ClusterOverview{{Name: "drx", Shards: []string{"drx/m1", "drx/m2"}, Up: 1, Hosts: []sentinel.ClusterHost{{IfLost: "ask"}, {IfLost: "ask"}}}}, nil
+		Clusters: func() ([]status.ClusterOverview, error) {
+			return []status.ClusterOverview{{Name: "drx", Shards: []string{"drx/m1", "drx/m2"}, Up: 1, Hosts: []status.ClusterHost{{IfLost: "ask"}, {IfLost: "ask"}}}}, nil
 		},
-		Vitals: func() (sentinel.Vitals, error) { return sentinel.Vitals{Masters: len(*all)}, nil },
+		Vitals: func() (status.Vitals, error) { return status.Vitals{Masters: len(*all)}, nil },
 		Info: func() string {
 			text := "uptime_in_seconds:5\r\nserver_time_usec:9000000\r\n"
 			for _, m := range fromINFO {
@@ -71,7 +71,7 @@ func exporterOf(level string, all *[]sentinel.Overview) *Exporter {
 //
 // Rule: O-10, O-24, O-25, P-113.
 func TestNames(t *testing.T) {
-	all := []sentinel.Overview{masterNamed("m")}
+	all := []status.Overview{masterNamed("m")}
 	all[0].Sync = blockedSync()
 	out, done, err := exporterOf("instances", &all).Gather()
 	require.NoError(t, err)
@@ -110,7 +110,7 @@ func TestNames(t *testing.T) {
 //
 // Rule: O-25.
 func TestMastersComeAndGo(t *testing.T) {
-	var all []sentinel.Overview
+	var all []status.Overview
 	e := exporterOf("masters", &all)
 	series := func() (names []string) {
 		out, done, err := e.Gather()
@@ -126,7 +126,7 @@ func TestMastersComeAndGo(t *testing.T) {
 		return names
 	}
 	require.Empty(t, series())
-	all = []sentinel.Overview{masterNamed("a"), masterNamed("b")}
+	all = []status.Overview{masterNamed("a"), masterNamed("b")}
 	all[1].SDown = true
 	require.Equal(t, []string{"a ::1:6379 ok 1", "b ::1:6379 sdown 0"}, series())
 	all = all[1:]
@@ -145,12 +145,12 @@ func TestNilProcess(*testing.T) {
 	p.LookedUp(true)
 	p.Script("")
 	p.Served("", "")
-	p.Reported(&sentinel.Report{Result: "switched"})
+	p.Reported(&status.Report{Result: "switched"})
 }
 
 // BenchmarkGather makes what one scrape of 3000 masters needs.
 func BenchmarkGather(b *testing.B) {
-	all := make([]sentinel.Overview, 3000)
+	all := make([]status.Overview, 3000)
 	for i := range all {
 		all[i] = masterNamed(fmt.Sprintf("master-%d", i))
 	}
@@ -169,7 +169,7 @@ func BenchmarkGather(b *testing.B) {
 //
 // Rule: CL-84.
 func TestClusters(t *testing.T) {
-	all := []sentinel.Overview{}
+	all := []status.Overview{}
 	out, done, err := exporterOf("masters", &all).Gather()
 	require.NoError(t, err)
 	defer done()

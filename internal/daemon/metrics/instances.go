@@ -6,7 +6,7 @@ import (
 
 	dto "github.com/prometheus/client_model/go"
 
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // instances are the families of single instances.
@@ -33,7 +33,7 @@ func newInstances() *instances {
 }
 
 // fill gives all families their series.
-func (x *instances) fill(all []sentinel.Detail) (out []*dto.MetricFamily) {
+func (x *instances) fill(all []status.Detail) (out []*dto.MetricFamily) {
 	for i := range all {
 		d := &all[i]
 		x.up.add(is(!d.SDown), d.Name, "master", d.Address)
@@ -59,7 +59,7 @@ func (x *instances) fill(all []sentinel.Detail) (out []*dto.MetricFamily) {
 			host, port, _ := net.SplitHostPort(p.Address) // it was joined from these
 			x.peer.add(1, d.Name, exporterAddress(d.Address), p.RunID, host, port, p.RunID, p.Flags)
 			// Peers that were replaced at their address all have port 0, and a series must be unique.
-			if slices.ContainsFunc(d.SentinelList[:k], func(o sentinel.PeerDetail) bool { return o.Address == p.Address }) {
+			if slices.ContainsFunc(d.SentinelList[:k], func(o status.PeerDetail) bool { return o.Address == p.Address }) {
 				continue
 			}
 			x.up.add(is(p.State == "up"), d.Name, "sentinel", p.Address)

@@ -12,7 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // scrape returns the text of /metrics after checking that it parses and that no
@@ -36,23 +36,23 @@ func scrape(t *testing.T, e *Exporter) string {
 
 // Rule: O-24, O-26a.
 func TestArbitraryBytesInLabels(t *testing.T) {
-	var all []sentinel.Overview
-	var details []sentinel.Detail
-	var clusters []sentinel.ClusterOverview
+	var all []status.Overview
+	var details []status.Detail
+	var clusters []status.ClusterOverview
 	var proxies []map[string]any
 	e := exporterOf("instances", &all)
 	for _, name := range []string{"m\xff", "m\xfe", "m\ufffd", `m\xff`, "m\"}\n\x00\\"} {
 		o := masterNamed(name)
 		o.Address, o.Quorate = name+":1", name
 		all = append(all, o)
-		details = append(details, sentinel.Detail{
-			Overview: o, ReplicaList: []sentinel.ReplicaDetail{{Standing: sentinel.Standing{Replica: name + ":2"}}},
-			SentinelList: []sentinel.PeerDetail{{Address: "h\xff:0", RunID: "a\xff"}, {Address: "h\xff:0", RunID: "b"}},
+		details = append(details, status.Detail{
+			Overview: o, ReplicaList: []status.ReplicaDetail{{Standing: status.Standing{Replica: name + ":2"}}},
+			SentinelList: []status.PeerDetail{{Address: "h\xff:0", RunID: "a\xff"}, {Address: "h\xff:0", RunID: "b"}},
 		})
-		clusters, proxies = append(clusters, sentinel.ClusterOverview{Name: name}), append(proxies, map[string]any{"id": name})
+		clusters, proxies = append(clusters, status.ClusterOverview{Name: name}), append(proxies, map[string]any{"id": name})
 	}
-	e.source.Details = func() ([]sentinel.Detail, error) { return details, nil }
-	e.source.Clusters = func() ([]sentinel.ClusterOverview, error) { return clusters, nil }
+	e.source.Details = func() ([]status.Detail, error) { return details, nil }
+	e.source.Clusters = func() ([]status.ClusterOverview, error) { return clusters, nil }
 	e.source.Proxies = func() []map[string]any { return proxies }
 	e.source.Version = "1.\xff"
 	text := scrape(t, e)
@@ -64,7 +64,7 @@ func TestArbitraryBytesInLabels(t *testing.T) {
 
 // Rule: O-24.
 func TestTwoCertificatesShareOneFamily(t *testing.T) {
-	e := exporterOf("process", new([]sentinel.Overview))
+	e := exporterOf("process", new([]status.Overview))
 	e.source.Expiry = func() map[string]time.Time {
 		return map[string]time.Time{"server": time.Unix(5, 0), "client": time.Unix(6, 0)}
 	}
@@ -73,7 +73,7 @@ func TestTwoCertificatesShareOneFamily(t *testing.T) {
 
 // Rule: O-7a.
 func TestScrapeAfterAPanic(t *testing.T) {
-	all := []sentinel.Overview{masterNamed("m")}
+	all := []status.Overview{masterNamed("m")}
 	e := exporterOf("masters", &all)
 	e.source.Failing = func() bool { panic("broken") }
 	require.Panics(t, func() { _, _, _ = e.Gather() })

@@ -6,13 +6,13 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"gosentinel/internal/rules/diagnosis"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // problemFamily has a series for each problem of the Sentinel and its masters, or is nil.
 //
 // Rule: O-140.
-func problemFamily(v *sentinel.Vitals, masters []sentinel.Overview) *dto.MetricFamily {
+func problemFamily(v *status.Vitals, masters []status.Overview) *dto.MetricFamily {
 	problems := slices.Clone(v.Problems)
 	for i := range masters {
 		problems = append(problems, masters[i].Problems...)
@@ -32,7 +32,7 @@ func problemFamily(v *sentinel.Vitals, masters []sentinel.Overview) *dto.MetricF
 // diagnosisFamily has a series for each cause, or is nil.
 //
 // Rule: O-142.
-func diagnosisFamily(v *sentinel.Vitals, masters []sentinel.Overview) *dto.MetricFamily {
+func diagnosisFamily(v *status.Vitals, masters []status.Overview) *dto.MetricFamily {
 	family := newFamily("gosentinel_diagnosis", "1 for each cause of problems.", dto.MetricType_GAUGE, "master_name", "code", "address", "host")
 	seen := map[[4]string]bool{} // problems can differ only in their text
 	add := func(labels [4]string) {

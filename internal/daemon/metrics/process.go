@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // Process counts what the daemon does. Its methods may be called from any goroutine
@@ -94,12 +95,12 @@ func (p *Process) createSeries() {
 				"switched", "recovered", "confirmed", "not_elected", "no_good_replica", "promotion_timeout", "superseded", "abandoned", "removed")
 		}
 	}
-	for _, name := range sentinel.Phases {
+	for _, name := range status.Phases {
 		p.phase(name)
 	}
 }
 
-// phase returns the histogram for a key of sentinel.Report.Phases.
+// phase returns the histogram for a key of status.Report.Phases.
 func (p *Process) phase(name string) prometheus.Observer {
 	return p.phases.WithLabelValues(strings.TrimSuffix(name, "_us"))
 }
@@ -172,7 +173,7 @@ func result(ok bool) string {
 // Reported counts what is over, and how long its phases took.
 //
 // Rule: O-38.
-func (p *Process) Reported(r *sentinel.Report) {
+func (p *Process) Reported(r *status.Report) {
 	if p == nil || r.Result == "unfinished" {
 		return
 	}
@@ -180,7 +181,7 @@ func (p *Process) Reported(r *sentinel.Report) {
 	if r.Role != "leader" || r.Result != "switched" {
 		return
 	}
-	for _, name := range sentinel.Phases {
+	for _, name := range status.Phases {
 		if us, ok := r.Phases[name]; ok {
 			p.phase(name).Observe(float64(us) / 1e6)
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // Prometheus's parser accepts the response at each level, with two certificates, and
@@ -20,7 +20,7 @@ import (
 func TestScrapeParses(t *testing.T) {
 	const name = "gosentinel_tls_certificate_expiry_timestamp_seconds"
 	for _, level := range []string{"process", "masters", "instances"} {
-		all := []sentinel.Overview{masterNamed("a"), masterNamed("b")}
+		all := []status.Overview{masterNamed("a"), masterNamed("b")}
 		e := exporterOf(level, &all)
 		e.process.registry.MustRegister(prometheus.NewGauge(prometheus.GaugeOpts{Name: name, Help: "A second source.", ConstLabels: prometheus.Labels{"use": "other"}}))
 		for range 2 { // the second scrape reuses the families

@@ -9,14 +9,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // INFO gives the uptime in whole seconds, so a start time derived from it alternates between two values.
 //
 // Rule: O-24a.
 func TestStartTimeIsConstant(t *testing.T) {
-	e := exporterOf("process", new([]sentinel.Overview))
+	e := exporterOf("process", new([]status.Overview))
 	sample := regexp.MustCompile(`(?m)^redis_start_time_seconds .*$`)
 	values := map[string]bool{}
 	const startMicros = 100_600_000
@@ -34,7 +34,7 @@ func TestStartTimeIsConstant(t *testing.T) {
 //
 // Rule: O-24a.
 func TestCountersExistBeforeTheirFirstEvent(t *testing.T) {
-	all := []sentinel.Overview{{Name: "m"}}
+	all := []status.Overview{{Name: "m"}}
 	text := scrape(t, NewExporter(NewProcess(), exporterOf("masters", &all).source, "masters"))
 	spec, err := os.ReadFile("../../../docs/spec/metrics.tsv")
 	require.NoError(t, err)
@@ -63,7 +63,7 @@ func TestCountersExistBeforeTheirFirstEvent(t *testing.T) {
 
 // Rule: O-24, O-24a.
 func TestNoSeriesOfUnlistedMasters(t *testing.T) {
-	all := []sentinel.Overview{masterNamed("m")}
+	all := []status.Overview{masterNamed("m")}
 	require.NotContains(t, scrape(t, exporterOf("process", &all)), "master_name=")
 
 	e := exporterOf("masters", &all)

@@ -3,7 +3,7 @@ package metrics
 import (
 	dto "github.com/prometheus/client_model/go"
 
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // syncFamilies describe synchronous mode. A master without it has only the replicas series.
@@ -28,23 +28,23 @@ func newSyncFamilies() syncFamilies {
 	}
 }
 
-func (f *syncFamilies) add(master string, status *sentinel.SyncStatus) {
-	if status == nil {
+func (f *syncFamilies) add(master string, s *status.SyncStatus) {
+	if s == nil {
 		f.replicas.add(0, master)
 		return
 	}
-	f.replicas.add(float64(status.Replicas), master)
-	for _, state := range []sentinel.SyncState{sentinel.SyncActivating, sentinel.SyncActive, sentinel.SyncBlocked} {
-		f.state.add(is(status.State == state), master, string(state))
+	f.replicas.add(float64(s.Replicas), master)
+	for _, state := range []status.SyncState{status.SyncActivating, status.SyncActive, status.SyncBlocked} {
+		f.state.add(is(s.State == state), master, string(state))
 	}
 	valid := 0.0
-	for _, member := range status.Members {
+	for _, member := range s.Members {
 		valid += is(member.State == "valid")
 		f.member.add(1, master, member.Address, member.State)
 	}
-	f.atRisk.add(is(status.Risk != ""), master)
+	f.atRisk.add(is(s.Risk != ""), master)
 	f.valid.add(valid, master)
-	f.needed.add(float64(status.Quorum), master)
+	f.needed.add(float64(s.Quorum), master)
 }
 
 func (f *syncFamilies) all() []*family {

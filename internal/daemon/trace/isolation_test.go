@@ -10,6 +10,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // Rule: O-7a.
@@ -32,6 +33,6 @@ func TestRecorderPanicDoesNotStopTheCore(t *testing.T) {
 
 // Rule: O-26a.
 func TestReportWithInvalidUTF8ComesBack(t *testing.T) {
-	report := sentinel.KeepReport{Report: &sentinel.Report{ID: "1", Master: "caf\xe9"}}
+	report := sentinel.KeepReport{Report: &status.Report{ID: "1", Master: "caf\xe9"}}
 	recordsComeBack(t, record{in: sentinel.Tick{}, effects: []sentinel.Effect{{Action: report}}})
 }

@@ -12,6 +12,7 @@ import (
 	"gosentinel/internal/wire/escape"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // maxDepth is how deep the collections of a value may be nested: more than any
@@ -226,7 +227,7 @@ func (d *decoder) action(kind actionKind) sentinel.Action {
 	case kindTell:
 		return read[sentinel.Tell](d)
 	case kindKeepReport:
-		r := &sentinel.Report{}
+		r := &status.Report{}
 		if err := escape.Unmarshal([]byte(read[kept](d).JSON), r); err != nil {
 			d.fail(err)
 		}

@@ -13,6 +13,7 @@ import (
 
 	"gosentinel/internal/base/plural"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // ReportOptions say what Report replays and shows.
@@ -85,9 +86,9 @@ type reporter struct {
 	last    Moment
 	reached bool
 
-	listRecords bool               // show every input and effect, not only the events
-	fellBack    bool               // the end of re-execution has been reported
-	reports     []*sentinel.Report // the latest recorded outage report of each master
+	listRecords bool             // show every input and effect, not only the events
+	fellBack    bool             // the end of re-execution has been reported
+	reports     []*status.Report // the latest recorded outage report of each master
 
 	rewordedRecords int
 	rewordings      map[Rewording]bool // those already shown

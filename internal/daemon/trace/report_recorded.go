@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // otherBuild introduces a trace that another executable wrote.
@@ -58,8 +58,8 @@ func (r *reporter) noteRewordings(m Moment) {
 }
 
 // keep remembers the latest report of a master.
-func (r *reporter) keep(report *sentinel.Report) {
-	r.reports = slices.DeleteFunc(r.reports, func(old *sentinel.Report) bool { return old.Master == report.Master })
+func (r *reporter) keep(report *status.Report) {
+	r.reports = slices.DeleteFunc(r.reports, func(old *status.Report) bool { return old.Master == report.Master })
 	r.reports = append(r.reports, report)
 }
 

@@ -20,6 +20,7 @@ import (
 	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // commands is the listener's table.
@@ -123,7 +124,7 @@ func TestEffectsComeBack(t *testing.T) {
 		{Action: sentinel.Show{Master: "m", Host: "h", Port: 1, Gone: true}},
 		{Action: sentinel.SetLogLevel{Level: "debug"}},
 		{Action: sentinel.Tell{Channel: "c", Payload: "m"}},
-		{Action: sentinel.KeepReport{Report: &sentinel.Report{ID: "1-a", Master: "m", Began: 5, Phases: map[string]int64{"agree_us": 1, "elect_us": 2}, Marks: []sentinel.Mark{{At: 1, Code: "sdown", Who: "us", Text: "t"}}}}},
+		{Action: sentinel.KeepReport{Report: &status.Report{ID: "1-a", Master: "m", Began: 5, Phases: map[string]int64{"agree_us": 1, "elect_us": 2}, Marks: []status.Mark{{At: 1, Code: "sdown", Who: "us", Text: "t"}}}}},
 		{Action: sentinel.RunScript{Job: 1, Argv: []string{"/x", "y"}}},
 		{Action: sentinel.KillJob{Job: 1}},
 		{Action: sentinel.CheckAcks{Link: 1}},

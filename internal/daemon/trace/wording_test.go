@@ -10,6 +10,7 @@ import (
 	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // Rule: O-43.
@@ -19,7 +20,7 @@ func TestOnlyMessageTextCountsAsRewording(t *testing.T) {
 	}
 	reply := func(v resp.Value) sentinel.Action { return sentinel.Respond{ID: 1, Value: v} }
 	mark := func(code, text string) sentinel.Action {
-		return sentinel.KeepReport{Report: &sentinel.Report{Marks: []sentinel.Mark{{Code: code, Text: text}}}}
+		return sentinel.KeepReport{Report: &status.Report{Marks: []status.Mark{{Code: code, Text: text}}}}
 	}
 	send := func(mode string) sentinel.Action {
 		return &sentinel.Send{Cmds: [][]string{{"CLUSTER", "FAILOVER", mode}}}

@@ -16,6 +16,7 @@ import (
 	"gosentinel/internal/sys/httpserve"
 	"gosentinel/internal/wire/escape"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 const (
@@ -84,21 +85,21 @@ func (s *Server) routes() http.Handler {
 
 // vitals are how this Sentinel is.
 type vitals struct {
-	Address        string          `json:"address"`
-	RunID          string          `json:"run_id"`
-	Version        string          `json:"version"`
-	Program        string          `json:"program,omitempty"`
-	Epoch          uint64          `json:"epoch"`
-	StartedAt      sentinel.Moment `json:"started_at"`
-	Masters        int             `json:"masters"`
-	NotReady       int             `json:"not_ready"`
-	Tilt           bool            `json:"tilt"`
-	SaveError      string          `json:"save_error,omitempty"`
-	LoopAgeMS      int64           `json:"loop_age_ms"`
-	ScriptsRunning int             `json:"scripts_running"`
-	ScriptsQueued  int             `json:"scripts_queued"`
+	Address        string        `json:"address"`
+	RunID          string        `json:"run_id"`
+	Version        string        `json:"version"`
+	Program        string        `json:"program,omitempty"`
+	Epoch          uint64        `json:"epoch"`
+	StartedAt      status.Moment `json:"started_at"`
+	Masters        int           `json:"masters"`
+	NotReady       int           `json:"not_ready"`
+	Tilt           bool          `json:"tilt"`
+	SaveError      string        `json:"save_error,omitempty"`
+	LoopAgeMS      int64         `json:"loop_age_ms"`
+	ScriptsRunning int           `json:"scripts_running"`
+	ScriptsQueued  int           `json:"scripts_queued"`
 
-	Problems sentinel.Problems `json:"problems,omitempty"`
+	Problems status.Problems   `json:"problems,omitempty"`
 	CLI      advice.Invocation `json:"cli"`
 }
 
@@ -114,13 +115,13 @@ func installedName() string {
 }
 
 func (s *Server) vitals(ctx context.Context) (vitals, error) {
-	var v sentinel.Vitals
+	var v status.Vitals
 	if err := s.o.Core.Look(ctx, func(c *sentinel.Core) { v = c.Vitals() }); err != nil {
 		return vitals{}, err
 	}
 	all, err := s.overviews(ctx)
 	out := vitals{
-		Address: s.o.Address, RunID: v.RunID, Version: s.o.Version, Epoch: v.Epoch, StartedAt: sentinel.Moment(s.begun.UnixMilli()), Masters: v.Masters,
+		Address: s.o.Address, RunID: v.RunID, Version: s.o.Version, Epoch: v.Epoch, StartedAt: status.Moment(s.begun.UnixMilli()), Masters: v.Masters,
 		Program: s.program, Tilt: v.Tilt, SaveError: v.SaveError, LoopAgeMS: s.o.Age().Milliseconds(), ScriptsRunning: v.ScriptsRunning, ScriptsQueued: v.ScriptsQueued,
 		Problems: v.Problems, CLI: s.invocation(&v),
 	}
@@ -158,7 +159,7 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	search := strings.ToLower(escape.Encode(escape.Decode(q.Get("q"))))
-	found := make([]sentinel.Overview, 0, len(all))
+	found := make([]status.Overview, 0, len(all))
 	for i := range all {
 		o := &all[i]
 		text := strings.ToLower(escape.Encode(o.Name + " " + o.Address + " " + o.RunID))
@@ -166,7 +167,7 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request) {
 			found = append(found, *o)
 		}
 	}
-	slices.SortFunc(found, func(a, b sentinel.Overview) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(found, func(a, b status.Overview) int { return strings.Compare(a.Name, b.Name) })
 	answer(w, http.StatusOK, map[string]any{"masters": found[:min(limit, len(found))], "of": len(all)})
 }
 
@@ -244,7 +245,7 @@ func (s *Server) one(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) explain(w http.ResponseWriter, r *http.Request) {
-	var x sentinel.Explanation
+	var x status.Explanation
 	name := s.pathName(r)
 	err := s.o.Core.Look(r.Context(), func(c *sentinel.Core) { x, _ = c.Explanation(name) })
 	give(w, x, err, x.Master != "", noMaster)

@@ -10,6 +10,7 @@ import (
 
 	"gosentinel/internal/wire/syntax"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // stateHeader is where HAProxy's `http-check send-state` says of which server it
@@ -36,7 +37,7 @@ func askedAbout(r *http.Request) (address string) {
 }
 
 // isMaster reports whether t is the master that clients are given.
-func (t target) isMaster(o *sentinel.Overview) bool { return t.is(o.Addr.Host, o.Addr.IP, o.Addr.Port) }
+func (t target) isMaster(o *status.Overview) bool { return t.is(o.Addr.Host, o.Addr.IP, o.Addr.Port) }
 
 // verdict is the answer to a load balancer.
 type verdict struct {
@@ -68,7 +69,7 @@ func (s *Server) master(w http.ResponseWriter, r *http.Request) {
 }
 
 // mastership says why writes must not go to an address, "" if they may.
-func mastership(r *http.Request, at target, o *sentinel.Overview) string {
+func mastership(r *http.Request, at target, o *status.Overview) string {
 	switch {
 	case at.text != "" && !at.isMaster(o):
 		if o.SwitchedAt != 0 {
@@ -88,7 +89,7 @@ func mastership(r *http.Request, at target, o *sentinel.Overview) string {
 }
 
 // balanced reads a request of a load balancer; false after it was answered.
-func (s *Server) balanced(w http.ResponseWriter, r *http.Request) (at target, o sentinel.Overview, ok bool) {
+func (s *Server) balanced(w http.ResponseWriter, r *http.Request) (at target, o status.Overview, ok bool) {
 	at, ok = s.newTarget(r.Context(), askedAbout(r))
 	if !ok {
 		refuse(w, http.StatusBadRequest, fmt.Sprintf("invalid server address %q: expected host:port", at.text))
@@ -161,7 +162,7 @@ func (s *Server) reads(w http.ResponseWriter, r *http.Request, orMaster bool) {
 const maxInfoAge = 15000
 
 // unfit says why reads should not go to a replica, "" if they may.
-func unfit(x *sentinel.ReplicaDetail, o *sentinel.Overview, most int64) string {
+func unfit(x *status.ReplicaDetail, o *status.Overview, most int64) string {
 	switch {
 	case !x.Announced:
 		return x.Replica + " has replica-announced set to no"
@@ -190,7 +191,7 @@ func lag(text string) (bytes int64, ok bool) {
 	return bytes, err == nil
 }
 
-func (s *Server) detail(ctx context.Context, name string) (d sentinel.Detail, err error) {
+func (s *Server) detail(ctx context.Context, name string) (d status.Detail, err error) {
 	err = s.o.Core.Look(ctx, func(c *sentinel.Core) { d, _ = c.Detail(name) })
 	return d, err
 }

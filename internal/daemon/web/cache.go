@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 const (
@@ -23,7 +24,7 @@ const (
 // Rule: O-8.
 type cache struct {
 	mu    sync.Mutex // held by who looks: the others wait for him and share
-	all   []sentinel.Overview
+	all   []status.Overview
 	allAt time.Time
 
 	ones  sync.Mutex
@@ -35,21 +36,21 @@ type cache struct {
 // clusters are the Redis Clusters that are watched, as of one moment.
 type clusters struct {
 	mu  sync.Mutex // as in cache
-	all []sentinel.ClusterOverview
+	all []status.ClusterOverview
 	at  time.Time
 }
 
 // Clusters are all Redis Clusters, a second old at most. Nobody may change them.
 //
 // Rule: O-8, CL-84.
-func (s *Server) Clusters(ctx context.Context) ([]sentinel.ClusterOverview, error) {
+func (s *Server) Clusters(ctx context.Context) ([]status.ClusterOverview, error) {
 	c := &s.clusters
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if time.Since(c.at) < fresh {
 		return c.all, nil
 	}
-	all := []sentinel.ClusterOverview{}
+	all := []status.ClusterOverview{}
 	for more := true; more; { // one look each: one may have hundreds of shards
 		err := s.o.Core.Look(ctx, func(core *sentinel.Core) {
 			one := core.ClusterOverviews(len(all), 1)
@@ -64,7 +65,7 @@ func (s *Server) Clusters(ctx context.Context) ([]sentinel.ClusterOverview, erro
 }
 
 type seen struct {
-	overview sentinel.Overview
+	overview status.Overview
 	at       time.Time
 }
 
@@ -78,7 +79,7 @@ func (c *cache) changed(master string) {
 }
 
 // overviews are all masters, a second old at most. Nobody may change them.
-func (s *Server) overviews(ctx context.Context) ([]sentinel.Overview, error) {
+func (s *Server) overviews(ctx context.Context) ([]status.Overview, error) {
 	c := &s.masters
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -90,7 +91,7 @@ func (s *Server) overviews(ctx context.Context) ([]sentinel.Overview, error) {
 	}
 	c.stale = false
 	c.ones.Unlock()
-	var all []sentinel.Overview
+	var all []status.Overview
 	for more := true; more; {
 		err := s.o.Core.Look(ctx, func(core *sentinel.Core) {
 			page := core.Overviews(len(all), pageSize)
@@ -102,7 +103,7 @@ func (s *Server) overviews(ctx context.Context) ([]sentinel.Overview, error) {
 	}
 	// A master that is removed and added again between two pages appears twice.
 	listed := make(map[string]bool, len(all))
-	all = slices.DeleteFunc(all, func(o sentinel.Overview) bool {
+	all = slices.DeleteFunc(all, func(o status.Overview) bool {
 		duplicate := listed[o.Name]
 		listed[o.Name] = true
 		return duplicate
@@ -112,7 +113,7 @@ func (s *Server) overviews(ctx context.Context) ([]sentinel.Overview, error) {
 }
 
 // overview is one master; false if there is none of that name.
-func (s *Server) overview(ctx context.Context, name string) (o sentinel.Overview, ok bool, err error) {
+func (s *Server) overview(ctx context.Context, name string) (o status.Overview, ok bool, err error) {
 	c := &s.masters
 	c.ones.Lock()
 	last, known := c.one[name]

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync"
 
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // changeIndex records when each master last changed. With it, a client can poll
@@ -24,24 +24,24 @@ type changeIndex struct {
 }
 
 type indexedMaster struct {
-	state     sentinel.Overview
+	state     status.Overview
 	changedAt uint64
 }
 
 type changedMasters struct {
-	Masters []sentinel.Overview `json:"masters"`
+	Masters []status.Overview `json:"masters"`
 	// Complete means that Masters replaces the client's list.
 	Complete bool   `json:"complete"`
 	Cursor   string `json:"cursor"`
 }
 
 // withoutMeasurements clears the fields that change all the time on a healthy master.
-func withoutMeasurements(o sentinel.Overview) sentinel.Overview {
+func withoutMeasurements(o status.Overview) status.Overview {
 	o.LastPongMS, o.RTTMicros, o.LagBytes, o.Resources = 0, 0, nil, nil
 	return o
 }
 
-func (x *changeIndex) update(all []sentinel.Overview) {
+func (x *changeIndex) update(all []status.Overview) {
 	x.version++
 	previous, kept := x.masters, 0
 	x.masters = make(map[string]indexedMaster, len(all))
@@ -76,7 +76,7 @@ func (s *Server) changesSince(ctx context.Context, cursor string) (changedMaster
 	text, isOurs := strings.CutPrefix(cursor, process)
 	after, err := strconv.ParseUint(text, 10, 64)
 	found := changedMasters{
-		Masters:  []sentinel.Overview{},
+		Masters:  []status.Overview{},
 		Complete: !isOurs || err != nil || after < x.removedAt || after > x.version,
 		Cursor:   fmt.Sprint(process, x.version),
 	}

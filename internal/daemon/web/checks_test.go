@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // Rule: O-20.
@@ -37,15 +37,15 @@ func TestTargetMatchesByNameOrIP(t *testing.T) {
 // Rule: O-19.
 func TestOnlyRejectionsFailThePeersCheck(t *testing.T) {
 	for name, tc := range map[string]struct {
-		o     sentinel.Overview
+		o     status.Overview
 		fails bool
 	}{
-		"first start":                 {sentinel.Overview{Voters: 1, Usable: 1, Needed: 2}, false},
-		"both peers down":             {sentinel.Overview{Voters: 3, Usable: 1, Needed: 2}, false},
-		"one rejects, one is down":    {sentinel.Overview{Voters: 3, Usable: 1, Needed: 2, PeersRejecting: 1}, false},
-		"both reject, not yet SDOWN":  {sentinel.Overview{Voters: 3, Usable: 3, Needed: 2, PeersRejecting: 2}, true},
-		"three of four peers reject":  {sentinel.Overview{Voters: 5, Usable: 2, Needed: 3, PeersRejecting: 3}, true},
-		"the only known peer rejects": {sentinel.Overview{Voters: 2, Usable: 2, Needed: 2, PeersRejecting: 1}, true},
+		"first start":                 {status.Overview{Voters: 1, Usable: 1, Needed: 2}, false},
+		"both peers down":             {status.Overview{Voters: 3, Usable: 1, Needed: 2}, false},
+		"one rejects, one is down":    {status.Overview{Voters: 3, Usable: 1, Needed: 2, PeersRejecting: 1}, false},
+		"both reject, not yet SDOWN":  {status.Overview{Voters: 3, Usable: 3, Needed: 2, PeersRejecting: 2}, true},
+		"three of four peers reject":  {status.Overview{Voters: 5, Usable: 2, Needed: 3, PeersRejecting: 3}, true},
+		"the only known peer rejects": {status.Overview{Voters: 2, Usable: 2, Needed: 2, PeersRejecting: 1}, true},
 	} {
 		require.Equal(t, tc.fails, rejected(&tc.o) != "", name)
 	}
@@ -53,8 +53,8 @@ func TestOnlyRejectionsFailThePeersCheck(t *testing.T) {
 
 // Rule: O-19.
 func TestDiscoveryWaitsForPeers(t *testing.T) {
-	require.Contains(t, undiscovered(&sentinel.Overview{RunID: "a", Sentinels: 3, PeersAwaited: 1}, time.Second), "each peer")
-	require.Contains(t, undiscovered(&sentinel.Overview{RunID: "a", Sentinels: 1}, time.Second), "hello")
-	require.Empty(t, undiscovered(&sentinel.Overview{RunID: "a", Sentinels: 1}, helloTime))
-	require.Empty(t, undiscovered(&sentinel.Overview{RunID: "a", Sentinels: 3}, time.Second))
+	require.Contains(t, undiscovered(&status.Overview{RunID: "a", Sentinels: 3, PeersAwaited: 1}, time.Second), "each peer")
+	require.Contains(t, undiscovered(&status.Overview{RunID: "a", Sentinels: 1}, time.Second), "hello")
+	require.Empty(t, undiscovered(&status.Overview{RunID: "a", Sentinels: 1}, helloTime))
+	require.Empty(t, undiscovered(&status.Overview{RunID: "a", Sentinels: 3}, time.Second))
 }

@@ -15,7 +15,7 @@ import (
 	"gosentinel/internal/rules/diagnosis"
 	"gosentinel/internal/wire/escape"
 	"gosentinel/internal/wire/syntax"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // Marshal encodes a response. Each object whose texts suggest commands lists them under the key "commands".
@@ -128,7 +128,7 @@ type Listener struct {
 // invocation says how the commands that the dashboard shows reach this Sentinel. It never has a password.
 //
 // Rule: O-53a.
-func (s *Server) invocation(v *sentinel.Vitals) advice.Invocation {
+func (s *Server) invocation(v *status.Vitals) advice.Invocation {
 	inv, hasProfile := v.Group.Invocation(diagnosis.HostOf(v.Announced))
 	if hasProfile {
 		return inv

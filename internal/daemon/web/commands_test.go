@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/rules/advice"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // Rule: O-53a.
@@ -30,7 +30,7 @@ func TestInvocationReachesTheSentinel(t *testing.T) {
 		{advice.Chart, "10.0.0.1:5000", Listener{Port: 5000}, "redis-sentinel ack m --sentinel 10.0.0.1:5000"},
 	} {
 		s := &Server{o: Options{Listener: tc.listener}, program: "redis-sentinel"}
-		inv := s.invocation(&sentinel.Vitals{Group: advice.Group{Name: "shop", Deployment: tc.deployment}, Announced: tc.announced})
+		inv := s.invocation(&status.Vitals{Group: advice.Group{Name: "shop", Deployment: tc.deployment}, Announced: tc.announced})
 		require.Equal(t, tc.want, inv.Prefix+inv.Program+" ack m"+inv.Options)
 	}
 }

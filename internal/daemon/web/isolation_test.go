@@ -18,6 +18,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/wire/escape"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // watch replaces the masters of the bed.
@@ -41,7 +42,7 @@ func TestArbitraryBytesInNames(t *testing.T) {
 	b.watch(append(names, `only\xff`)...)
 	send := b.listen(nil)
 	for i, name := range names {
-		b.o.History.Keep(&sentinel.Report{ID: string(rune('a' + i)), Master: name})
+		b.o.History.Keep(&status.Report{ID: string(rune('a' + i)), Master: name})
 	}
 	list := text(t, b.get("/api/v1/masters"))
 	for _, name := range names {

@@ -9,13 +9,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // Rule: O-28b.
 func TestChanges(t *testing.T) {
 	b := newBed(t, nil)
 	// poll serves a list as if it had just been read from the core.
-	poll := func(cursor string, all ...sentinel.Overview) (names []string, reply changedMasters) {
+	poll := func(cursor string, all ...status.Overview) (names []string, reply changedMasters) {
 		_, err := b.overviews(t.Context())
 		require.NoError(t, err)
 		b.masters.all, b.masters.allAt = all, b.masters.allAt.Add(patience)
@@ -26,7 +27,7 @@ func TestChanges(t *testing.T) {
 		}
 		return names, reply
 	}
-	one, two := sentinel.Overview{Name: "one"}, sentinel.Overview{Name: "two"}
+	one, two := status.Overview{Name: "one"}, status.Overview{Name: "two"}
 	names, first := poll("", one, two)
 	require.Equal(t, []string{"one", "two"}, names)
 	require.True(t, first.Complete)
@@ -40,7 +41,7 @@ func TestChanges(t *testing.T) {
 	names, _ = poll(first.Cursor, one, two)
 	require.Equal(t, []string{"two"}, names, "another client's poll must not hide a change")
 
-	three := sentinel.Overview{Name: "three"}
+	three := status.Overview{Name: "three"}
 	names, replaced := poll(second.Cursor, one, three)
 	require.Equal(t, []string{"one", "three"}, names)
 	require.True(t, replaced.Complete, "a master was removed")
@@ -71,7 +72,7 @@ func TestRecentEvents(t *testing.T) {
 // Rule: O-28a.
 func TestEventLogMarksMissingEvents(t *testing.T) {
 	var log eventLog
-	for at := range sentinel.Moment(keptEvents) {
+	for at := range status.Moment(keptEvents) {
 		log.add(told{At: at + 1, Master: "mm"})
 	}
 	require.Zero(t, log.latest("", keptEvents).CompleteSince)
@@ -80,7 +81,7 @@ func TestEventLogMarksMissingEvents(t *testing.T) {
 	require.Len(t, log.latest("", 2*keptEvents).Events, keptEvents)
 	require.EqualValues(t, 1, log.latest("quiet", 1).CompleteSince)
 	log.markGap()
-	require.Greater(t, log.latest("quiet", 1).CompleteSince, sentinel.Moment(keptEvents))
+	require.Greater(t, log.latest("quiet", 1).CompleteSince, status.Moment(keptEvents))
 }
 
 // Rule: O-16.

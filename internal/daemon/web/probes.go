@@ -9,6 +9,7 @@ import (
 
 	"gosentinel/internal/sys/httpserve"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 const (
@@ -58,7 +59,7 @@ func (s *Server) livez(w http.ResponseWriter, r *http.Request) { s.probe(w, r, [
 func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 	checks := s.ready(r.Context())
 	if r.URL.Query().Has("quorum") {
-		checks = append(checks, s.each(r.Context(), "quorum", func(o *sentinel.Overview) string {
+		checks = append(checks, s.each(r.Context(), "quorum", func(o *status.Overview) string {
 			if o.QuorateOK {
 				return ""
 			}
@@ -93,7 +94,7 @@ func (s *Server) ready(ctx context.Context) []check {
 	case err != nil:
 		checks = append(checks, check{"discovery", err.Error()})
 	default:
-		checks = append(checks, checkEach(all, "discovery", func(o *sentinel.Overview) string { return undiscovered(o, age) })...)
+		checks = append(checks, checkEach(all, "discovery", func(o *status.Overview) string { return undiscovered(o, age) })...)
 	}
 	checks = append(checks, checkEach(all, "peers", rejected)...)
 	switch {
@@ -102,7 +103,7 @@ func (s *Server) ready(ctx context.Context) []check {
 	case err != nil:
 		return append(checks, check{"counted", err.Error()})
 	}
-	checks = append(checks, checkEach(all, "counted", func(o *sentinel.Overview) string { return uncounted(o, age) })...)
+	checks = append(checks, checkEach(all, "counted", func(o *status.Overview) string { return uncounted(o, age) })...)
 	if !slices.ContainsFunc(checks, func(c check) bool { return c.why != "" }) {
 		s.wasReady.Store(true)
 	}
@@ -113,7 +114,7 @@ func (s *Server) ready(ctx context.Context) []check {
 // prove nothing: the peers may still be dialling its previous address.
 //
 // Rule: M-6.
-func uncounted(o *sentinel.Overview, age time.Duration) string {
+func uncounted(o *status.Overview, age time.Duration) string {
 	r := o.Recognition
 	hasEnough := age > stragglerTime && r.Confirmed >= o.Needed
 	switch {
@@ -127,7 +128,7 @@ func uncounted(o *sentinel.Overview, age time.Duration) string {
 
 // undiscovered says what a Sentinel of that age still waits for. A rolling restart
 // continues after one successful probe, so the peers must have replied by then.
-func undiscovered(o *sentinel.Overview, age time.Duration) string {
+func undiscovered(o *status.Overview, age time.Duration) string {
 	switch {
 	case o.RunID == "" && !o.SDown:
 		return "waiting for the first INFO reply"
@@ -142,7 +143,7 @@ func undiscovered(o *sentinel.Overview, age time.Duration) string {
 // rejected fails if the peers' rejections alone leave too few votes. That is a
 // configuration error, at which a rolling restart must stop. Peers that are down
 // never count: their outage must not take the survivors out of service.
-func rejected(o *sentinel.Overview) string {
+func rejected(o *status.Overview) string {
 	if o.PeersRejecting == 0 || o.Voters-o.PeersRejecting >= o.Needed {
 		return ""
 	}
@@ -151,7 +152,7 @@ func rejected(o *sentinel.Overview) string {
 }
 
 // each is a check of every master: one good line, or one for each that fails.
-func (s *Server) each(ctx context.Context, name string, why func(o *sentinel.Overview) string) []check {
+func (s *Server) each(ctx context.Context, name string, why func(o *status.Overview) string) []check {
 	all, err := s.overviews(ctx)
 	if err != nil {
 		return []check{{name, err.Error()}}
@@ -159,7 +160,7 @@ func (s *Server) each(ctx context.Context, name string, why func(o *sentinel.Ove
 	return checkEach(all, name, why)
 }
 
-func checkEach(all []sentinel.Overview, name string, why func(o *sentinel.Overview) string) (checks []check) {
+func checkEach(all []status.Overview, name string, why func(o *status.Overview) string) (checks []check) {
 	for i := range all {
 		if text := why(&all[i]); text != "" {
 			checks = append(checks, check{name, all[i].Name + ": " + text})
@@ -177,7 +178,7 @@ func (s *Server) healthz(w http.ResponseWriter, r *http.Request) {
 		s.probe(w, r, append(checks, check{"core", ErrBusy.Error()}))
 		return
 	}
-	var v sentinel.Vitals
+	var v status.Vitals
 	if err := s.o.Core.Look(r.Context(), func(c *sentinel.Core) { v = c.Vitals() }); err != nil {
 		s.probe(w, r, append(checks, check{"core", err.Error()}))
 		return
@@ -187,7 +188,7 @@ func (s *Server) healthz(w http.ResponseWriter, r *http.Request) {
 		tilt.why = "in TILT mode for " + v.TiltSince.Round(time.Second).String()
 	}
 	checks = append(checks, save, tilt)
-	s.probe(w, r, append(checks, s.each(r.Context(), "masters", func(o *sentinel.Overview) string {
+	s.probe(w, r, append(checks, s.each(r.Context(), "masters", func(o *status.Overview) string {
 		if o.Ready {
 			return ""
 		}

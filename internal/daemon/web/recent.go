@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 const (
@@ -21,7 +21,7 @@ type eventLog struct {
 	events []loggedEvent // oldest first
 	lastID uint64
 	// completeSince is the time after which no event is missing.
-	completeSince sentinel.Moment
+	completeSince status.Moment
 }
 
 type loggedEvent struct {
@@ -30,8 +30,8 @@ type loggedEvent struct {
 }
 
 type recentEvents struct {
-	Events        []loggedEvent   `json:"events"` // newest first
-	CompleteSince sentinel.Moment `json:"complete_since"`
+	Events        []loggedEvent `json:"events"` // newest first
+	CompleteSince status.Moment `json:"complete_since"`
 }
 
 func (l *eventLog) add(e told) {
@@ -49,7 +49,7 @@ func (l *eventLog) add(e told) {
 func (l *eventLog) markGap() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.completeSince = sentinel.Moment(time.Now().UnixMilli())
+	l.completeSince = status.Moment(time.Now().UnixMilli())
 }
 
 // latest returns the events of one master, or all events if master is empty.

@@ -14,6 +14,7 @@ import (
 	"gosentinel/internal/wire/escape"
 	"gosentinel/internal/wire/syntax"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 const (
@@ -27,13 +28,13 @@ const (
 type Peers interface {
 	// Addresses is Core.ReportingPeers.
 	Addresses(ctx context.Context, master string) (map[string]string, error)
-	History(ctx context.Context, address, master string, limit int) ([]sentinel.Report, error)
-	Report(ctx context.Context, address, id string) (*sentinel.Report, error)
+	History(ctx context.Context, address, master string, limit int) ([]status.Report, error)
+	Report(ctx context.Context, address, id string) (*status.Report, error)
 }
 
 // attributedReport is a report with the address of the Sentinel that recorded it.
 type attributedReport struct {
-	sentinel.Report
+	status.Report
 	Sentinel string `json:"sentinel"`
 	Routine  bool   `json:"routine,omitempty"` // only in the merged list
 }
@@ -45,10 +46,10 @@ func (s *Server) reports(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusBadRequest, badLimit)
 		return
 	}
-	var since sentinel.Moment
+	var since status.Moment
 	if text := q.Get("since"); text != "" {
 		if d, err := syntax.Duration(text, 0); err == nil {
-			since = sentinel.Moment(time.Now().Add(-d).UnixMilli())
+			since = status.Moment(time.Now().Add(-d).UnixMilli())
 		} else if since.UnmarshalText([]byte(text)) != nil {
 			refuse(w, http.StatusBadRequest, "invalid since parameter: expected a duration such as 24h or an RFC 3339 time")
 			return
@@ -65,7 +66,7 @@ func (s *Server) reports(w http.ResponseWriter, r *http.Request) {
 	}
 	found := s.o.History.List(query)
 	if found == nil {
-		found = []*sentinel.Report{}
+		found = []*status.Report{}
 	}
 	answer(w, http.StatusOK, map[string]any{"reports": found})
 }
@@ -140,7 +141,7 @@ func (s *Server) fetchReport(ctx context.Context, id string) (*attributedReport,
 		if err != nil || shared[runID] == "" {
 			return nil, err
 		}
-		s.peerReports.keep(runID, address, []sentinel.Report{*report})
+		s.peerReports.keep(runID, address, []status.Report{*report})
 		return &attributedReport{Report: *report, Sentinel: address}, nil
 	}
 	return nil, nil
@@ -177,7 +178,7 @@ func (s *Server) reportSources() []reportSource {
 }
 
 // keep skips unfinished reports: if the peer then stopped, they would hide the outcome permanently.
-func (p *peerReports) keep(runID, address string, reports []sentinel.Report) {
+func (p *peerReports) keep(runID, address string, reports []status.Report) {
 	store := p.storeOf(runID, address)
 	for _, report := range slices.Backward(reports) {
 		if report.Result != "unfinished" {

@@ -14,13 +14,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // fakePeers are peers of the master mm. A peer's address is also its run ID.
 type fakePeers struct {
 	mu      sync.Mutex
-	reports map[string][]sentinel.Report // by address; the peer "hung" never replies
+	reports map[string][]status.Report // by address; the peer "hung" never replies
 	queries int
 }
 
@@ -31,7 +31,7 @@ func (p *fakePeers) Addresses(_ context.Context, master string) (map[string]stri
 	return map[string]string{"leader": "leader", "hung": "hung"}, nil
 }
 
-func (p *fakePeers) History(ctx context.Context, address, _ string, _ int) ([]sentinel.Report, error) {
+func (p *fakePeers) History(ctx context.Context, address, _ string, _ int) ([]status.Report, error) {
 	if address == "hung" {
 		<-ctx.Done()
 		return nil, ctx.Err()
@@ -45,7 +45,7 @@ func (p *fakePeers) History(ctx context.Context, address, _ string, _ int) ([]se
 	return p.reports[address], nil
 }
 
-func (p *fakePeers) Report(ctx context.Context, address, id string) (*sentinel.Report, error) {
+func (p *fakePeers) Report(ctx context.Context, address, id string) (*status.Report, error) {
 	reports, _ := p.History(ctx, address, "", 0)
 	for _, r := range reports {
 		if r.ID == id {
@@ -58,13 +58,13 @@ func (p *fakePeers) Report(ctx context.Context, address, id string) (*sentinel.R
 // withPeers runs a story on a Sentinel that learned late of the failover in epoch 2.
 func withPeers(t *testing.T, story func(t *testing.T, b *bed, peers *fakePeers)) {
 	synctest.Test(t, func(t *testing.T) {
-		peers := &fakePeers{reports: map[string][]sentinel.Report{"leader": {
+		peers := &fakePeers{reports: map[string][]status.Report{"leader": {
 			{ID: "5000-leader", Master: "other", Role: "leader", Result: "switched", Epoch: 3, Began: 5000},
 			{ID: "2000-leader", Master: "mm", Role: "leader", Result: "switched", Epoch: 2, Began: 2000},
 			{ID: "1000-leader", Master: "mm", Role: "leader", Result: "confirmed", Epoch: 1, Began: 1000},
 		}}}
 		b := newBed(t, func(o *Options) { o.Peers = peers })
-		b.o.History.Keep(&sentinel.Report{ID: "9000-own", Master: "mm", Role: "observer", Result: "switched", Epoch: 2, Began: 9000})
+		b.o.History.Keep(&status.Report{ID: "9000-own", Master: "mm", Role: "observer", Result: "switched", Epoch: 2, Began: 9000})
 		story(t, b, peers)
 		time.Sleep(peerTimeout) // lets the last refresh end
 	})

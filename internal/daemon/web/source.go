@@ -4,15 +4,16 @@ import (
 	"context"
 
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // Masters are all masters, a second old at most, for whoever exports them.
-func (s *Server) Masters() ([]sentinel.Overview, error) { return s.overviews(context.Background()) }
+func (s *Server) Masters() ([]status.Overview, error) { return s.overviews(context.Background()) }
 
 // Details are all masters with all that is known around them.
-func (s *Server) Details() ([]sentinel.Detail, error) {
+func (s *Server) Details() ([]status.Detail, error) {
 	all, err := s.Masters()
-	details := make([]sentinel.Detail, 0, len(all))
+	details := make([]status.Detail, 0, len(all))
 	for i := range all {
 		d, err := s.detail(context.Background(), all[i].Name)
 		if err != nil {
@@ -26,7 +27,7 @@ func (s *Server) Details() ([]sentinel.Detail, error) {
 }
 
 // Vitals are how the Sentinel itself is.
-func (s *Server) Vitals() (v sentinel.Vitals, err error) {
+func (s *Server) Vitals() (v status.Vitals, err error) {
 	err = s.o.Core.Look(context.Background(), func(c *sentinel.Core) { v = c.Vitals() })
 	return v, err
 }

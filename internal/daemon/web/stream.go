@@ -14,6 +14,7 @@ import (
 	"gosentinel/internal/sys/httpserve"
 	"gosentinel/internal/wire/escape"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 const (
@@ -55,15 +56,15 @@ func newStream(s *Server) *stream {
 
 // told is an event as the stream has it.
 type told struct {
-	Name     string          `json:"name"`
-	Payload  string          `json:"payload"`
-	At       sentinel.Moment `json:"at"`
-	Level    string          `json:"level"`
-	Master   string          `json:"master,omitempty"`
-	Kind     string          `json:"kind,omitempty"`
-	Instance string          `json:"instance,omitempty"`
-	RunID    string          `json:"run_id,omitempty"`
-	Epoch    uint64          `json:"epoch,omitempty"`
+	Name     string        `json:"name"`
+	Payload  string        `json:"payload"`
+	At       status.Moment `json:"at"`
+	Level    string        `json:"level"`
+	Master   string        `json:"master,omitempty"`
+	Kind     string        `json:"kind,omitempty"`
+	Instance string        `json:"instance,omitempty"`
+	RunID    string        `json:"run_id,omitempty"`
+	Epoch    uint64        `json:"epoch,omitempty"`
 }
 
 var levels = [...]string{sentinel.LevelDebug: "debug", sentinel.LevelVerbose: "verbose", sentinel.LevelNotice: "notice", sentinel.LevelWarning: "warning"}
@@ -73,7 +74,7 @@ func (t *stream) event(e sentinel.Event) {
 		return
 	}
 	t.s.masters.changed(e.Master)
-	shown := told{e.Name, e.Payload, sentinel.Moment(time.Now().UnixMilli()), levels[e.Level], e.Master, e.Kind, e.Instance, e.RunID, e.Epoch}
+	shown := told{e.Name, e.Payload, status.Moment(time.Now().UnixMilli()), levels[e.Level], e.Master, e.Kind, e.Instance, e.RunID, e.Epoch}
 	t.s.events.add(shown)
 	t.put("event", e.Master, shown)
 	t.markChanged(e.Master)

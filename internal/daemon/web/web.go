@@ -14,6 +14,7 @@ import (
 	"gosentinel/internal/daemon/observer"
 	"gosentinel/internal/sys/httpserve"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // maxStreams applies to all listeners together.
@@ -94,7 +95,7 @@ type Server struct {
 func New(o Options) *Server {
 	s := &Server{o: o, panics: observer.NewGuard("an HTTP handler", o.Log), program: installedName(), begun: time.Now(), ending: make(chan struct{})}
 	s.stream = newStream(s)
-	s.events.completeSince = sentinel.Moment(s.begun.UnixMilli())
+	s.events.completeSince = status.Moment(s.begun.UnixMilli())
 	s.http = httpserve.New(s.routes(), o.Log)
 	return s
 }
@@ -128,4 +129,4 @@ func (s *Server) Gap() {
 func (s *Server) Event(e sentinel.Event) { s.stream.event(e) }
 
 // Report tells of a report that has changed.
-func (s *Server) Report(r *sentinel.Report) { s.stream.put("report", r.Master, r) }
+func (s *Server) Report(r *status.Report) { s.stream.put("report", r.Master, r) }

@@ -21,6 +21,7 @@ import (
 	"gosentinel/internal/daemon/history"
 	"gosentinel/internal/sys/httpserve"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 const patience = 30 * time.Second
@@ -242,7 +243,7 @@ func TestReadersShare(t *testing.T) {
 		b.get("/master/mm")
 	}
 	require.Less(t, b.looks, 20)
-	var list struct{ Masters []sentinel.Overview }
+	var list struct{ Masters []status.Overview }
 	require.NoError(t, json.Unmarshal([]byte(text(t, b.get("/api/v1/masters?q=6380"))), &list))
 	require.Len(t, list.Masters, 1)
 	require.Equal(t, "a/b", list.Masters[0].Name)
@@ -308,7 +309,7 @@ func TestStream(t *testing.T) {
 	_, _, data = follow(t, in, "master")
 	require.Contains(t, data, `{"name":"mm","state":"up"`)
 	b.Event(sentinel.Event{LogOnly: true, Payload: "secret"})
-	b.Report(&sentinel.Report{ID: "1"})
+	b.Report(&status.Report{ID: "1"})
 	again := open(id)
 	kinds, _, _ := follow(t, again, "report")
 	require.Equal(t, []string{"vitals", "master", "report"}, kinds)
@@ -386,7 +387,7 @@ func TestClusters(t *testing.T) {
 	b.mu.Lock()
 	b.core, b.clusters.at = core, time.Time{}
 	b.mu.Unlock()
-	var got struct{ Clusters []sentinel.ClusterOverview }
+	var got struct{ Clusters []status.ClusterOverview }
 	before := b.looks
 	for range 3 {
 		require.NoError(t, json.Unmarshal([]byte(text(t, b.get("/api/v1/clusters"))), &got))

@@ -9,7 +9,7 @@ import (
 	"gosentinel/internal/ops/admin"
 	fake "gosentinel/internal/testkit/fakesentinel"
 	"gosentinel/internal/wire/resp"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // Rule: O-110, O-63.
@@ -43,9 +43,9 @@ func TestAwaitSync(t *testing.T) {
 	client := sentinels.Client(t)
 	g := client.FindGroup(t.Context(), admin.Query{Detail: true})
 	require.True(t, g.Synchronous("m"))
-	isOff := func(s *sentinel.SyncStatus) bool {
+	isOff := func(s *status.SyncStatus) bool {
 		sentinels.Reply("sentinel explain m json", resp.Str("{}"))
-		return s.State == sentinel.SyncOff
+		return s.State == status.SyncOff
 	}
 	require.Equal(t, "Synchronous mode of m is off: a failover can lose acknowledged writes.", client.AwaitSync(t.Context(), g, "m", isOff))
 	sentinels.Reply("sentinel explain m json", resp.Str(`{"unreachable_after_ms":1000}`))

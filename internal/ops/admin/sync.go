@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gosentinel/internal/survey"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 const (
@@ -18,7 +18,7 @@ const (
 
 // AwaitSync polls the group's first gosentinel until a change has taken effect or time is up,
 // and describes the mode.
-func (c *Client) AwaitSync(ctx context.Context, g Group, name string, applied func(*sentinel.SyncStatus) bool) string {
+func (c *Client) AwaitSync(ctx context.Context, g Group, name string, applied func(*status.SyncStatus) bool) string {
 	i := slices.IndexFunc(g, func(m *Member) bool { return m.Kind() == survey.Ours && m.Unusable(name) == "" })
 	if i < 0 {
 		return ""
@@ -28,21 +28,21 @@ func (c *Client) AwaitSync(ctx context.Context, g Group, name string, applied fu
 		if one.Err != nil || one.Master(name) == nil {
 			return ""
 		}
-		status := survey.SyncOf(one.Master(name))
-		if status == nil {
-			status = &sentinel.SyncStatus{State: sentinel.SyncOff}
+		s := survey.SyncOf(one.Master(name))
+		if s == nil {
+			s = &status.SyncStatus{State: status.SyncOff}
 		}
-		if applied(status) {
-			return SyncSentence(name, status) + unreachableAfterWarning(one.Master(name).Explanation)
+		if applied(s) {
+			return SyncSentence(name, s) + unreachableAfterWarning(one.Master(name).Explanation)
 		}
 		if time.Now().After(deadline) || Sleep(ctx, syncPoll) != nil {
-			return "The change has not taken effect yet. " + SyncSentence(name, status)
+			return "The change has not taken effect yet. " + SyncSentence(name, s)
 		}
 	}
 }
 
 // unreachableAfterWarning is needed because init chooses that setting for synchronous mode, where it loses no write.
-func unreachableAfterWarning(e *sentinel.Explanation) string {
+func unreachableAfterWarning(e *status.Explanation) string {
 	if e == nil || e.Sync != nil || e.UnreachableAfterMS == 0 {
 		return ""
 	}
@@ -50,16 +50,16 @@ func unreachableAfterWarning(e *sentinel.Explanation) string {
 }
 
 // SyncSentence describes the state of synchronous mode, and its consequence.
-func SyncSentence(name string, s *sentinel.SyncStatus) string {
+func SyncSentence(name string, s *status.SyncStatus) string {
 	text := "Synchronous mode of " + name + " is " + s.Summary()
 	switch {
-	case s.State == sentinel.SyncOff:
+	case s.State == status.SyncOff:
 		text += ": a failover can lose acknowledged writes"
 	case s.Refusal != "":
 		text += ", but a proxy refuses all commands: " + s.Refusal
 	case s.Risk != "":
 		text += "; " + s.Risk
-	case s.State == sentinel.SyncActive && len(s.Members) == s.Replicas+1:
+	case s.State == status.SyncActive && len(s.Members) == s.Replicas+1:
 		text += "; writes stop while any member is down"
 	}
 	return text + "."

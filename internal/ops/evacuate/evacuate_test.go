@@ -13,7 +13,7 @@ import (
 	"gosentinel/internal/ops/drain"
 	fake "gosentinel/internal/testkit/fakesentinel"
 	"gosentinel/internal/wire/resp"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // Rule: G-88.
@@ -76,7 +76,7 @@ func TestRunMovesOnlyToASuitableReplica(t *testing.T) {
 		"moved":         {nil, promoted, order, "^moved 10.1.0.2:6379 $"},
 		"second choice": {fake.Replies{replicas: fake.Replicas("ip=10.1.0.3 slave-priority=1", ""), strings.Replace(dryRun, "0.2", "0.3", 1): resp.List()}, promoted, order, "^moved"},
 		"Sentinel's choice": {fake.Replies{replicas: fake.Replicas("ip=10.1.0.3", ""), strings.Replace(dryRun, "0.2", "0.3", 1): at("yes", ""),
-			"sentinel explain m json": fake.JSON(t, sentinel.Explanation{WouldPromote: "10.1.0.2:6379"})}, promoted, order, "^moved"},
+			"sentinel explain m json": fake.JSON(t, status.Explanation{WouldPromote: "10.1.0.2:6379"})}, promoted, order, "^moved"},
 		"Valkey":            {fake.Replies{"info": valkey}, promoted, "0: FAILOVER m COORDINATED", "^moved"},
 		"already moved":     {promoted, nil, "", "^moved 10.1.0.2:6379 $"},
 		"aborted":           {nil, nil, order, "^failed .* interrupted: .* was aborted"},

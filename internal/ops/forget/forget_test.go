@@ -12,7 +12,7 @@ import (
 	"gosentinel/internal/survey"
 	fake "gosentinel/internal/testkit/fakesentinel"
 	"gosentinel/internal/wire/resp"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // A Sentinel that is reconnecting to a stopped replica shows it as connected.
@@ -78,8 +78,8 @@ func stoppedPeer(fields string) fake.Replies {
 }
 
 func synchronous(t *testing.T, members int) resp.Value {
-	all := []sentinel.SyncMember{{Address: "10.1.0.1:6379"}, {Address: "10.1.0.2:6379"}, {Address: "10.1.0.3:6379"}}
-	return fake.JSON(t, sentinel.Explanation{Sync: &sentinel.SyncStatus{Replicas: 1, Members: all[:members]}})
+	all := []status.SyncMember{{Address: "10.1.0.1:6379"}, {Address: "10.1.0.2:6379"}, {Address: "10.1.0.3:6379"}}
+	return fake.JSON(t, status.Explanation{Sync: &status.SyncStatus{Replicas: 1, Members: all[:members]}})
 }
 
 // Rule: O-113, O-123.

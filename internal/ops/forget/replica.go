@@ -11,7 +11,7 @@ import (
 	"gosentinel/internal/ops/admin"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/wire/syntax"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // Replica removes a stopped replica, or a node of a Redis Cluster, from every Sentinel. typed is
@@ -87,8 +87,8 @@ func (t *replicaTarget) check(g admin.Group) (waitFor string, err error) {
 	return waitFor, err
 }
 
-func (t *replicaTarget) hasLeft(s *sentinel.SyncStatus) bool {
-	return !slices.ContainsFunc(s.Members, func(m sentinel.SyncMember) bool { return t.Matches(m.Address) })
+func (t *replicaTarget) hasLeft(s *status.SyncStatus) bool {
+	return !slices.ContainsFunc(s.Members, func(m status.SyncMember) bool { return t.Matches(m.Address) })
 }
 
 // refuseMember anticipates the Sentinels' refusals, which --force does not override.

@@ -11,7 +11,7 @@ import (
 	"gosentinel/internal/ops/drain"
 	"gosentinel/internal/survey"
 	"gosentinel/quorum"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // pollPeriod keeps the delay that waiting adds to each step of a rolling restart small.
@@ -118,7 +118,7 @@ func (o *waiter) describe(x, first *survey.Master) drain.Restart {
 		restart.Trouble = "the master is down"
 	case o.Matches(x.Fields.Address()): // Sentinels that were configured differently can disagree within one epoch
 		restart.Trouble = "the Sentinels disagree on whether it is the master"
-	case mode != nil && mode.State != sentinel.SyncActive:
+	case mode != nil && mode.State != status.SyncActive:
 		restart.Trouble = "synchronous mode is " + mode.Summary()
 	case mode != nil:
 		restart.SyncReplicas = mode.Replicas
@@ -134,8 +134,8 @@ func (o *waiter) describe(x, first *survey.Master) drain.Restart {
 func peerOf(f survey.Fields, x *survey.Master) drain.Peer {
 	connected := survey.SeemsResponsive(f) && f["master-link-status"] == "ok" && survey.FollowsMaster(f, x)
 	if x.Explanation != nil {
-		isBehind := func(p sentinel.ServerProblem) bool {
-			return p.Address == f.Address() && (p.Code == sentinel.ProblemLagging || p.Code == sentinel.ProblemSyncLoop)
+		isBehind := func(p status.ServerProblem) bool {
+			return p.Address == f.Address() && (p.Code == status.ProblemLagging || p.Code == status.ProblemSyncLoop)
 		}
 		connected = connected && !slices.ContainsFunc(x.Explanation.ServerProblems, isBehind)
 	}
@@ -144,7 +144,7 @@ func peerOf(f survey.Fields, x *survey.Master) drain.Peer {
 	if mode == nil {
 		return p
 	}
-	k := slices.IndexFunc(mode.Members, func(m sentinel.SyncMember) bool { return m.Address == p.Address || m.RunID == f["runid"] })
+	k := slices.IndexFunc(mode.Members, func(m status.SyncMember) bool { return m.Address == p.Address || m.RunID == f["runid"] })
 	p.Needed = k >= 0
 	p.InSync = connected && p.Needed && mode.Members[k].Valid()
 	return p

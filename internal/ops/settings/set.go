@@ -15,7 +15,7 @@ import (
 	"gosentinel/internal/ops/bootstrap"
 	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/survey"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // Change describes one call of Set.
@@ -102,7 +102,7 @@ func (o *change) run(ctx context.Context) (*admin.Report, error) {
 		return admin.NewReport(results, note, o.UncertainNote(g), dryRunNote), nil
 	}
 	if k, ok := o.syncReplicas(); ok && accepted {
-		return admin.NewReport(results, note, o.UncertainNote(g), o.AwaitSync(ctx, g, o.Names[0], func(s *sentinel.SyncStatus) bool { return s.Replicas == k && s.State != sentinel.SyncActivating })), nil
+		return admin.NewReport(results, note, o.UncertainNote(g), o.AwaitSync(ctx, g, o.Names[0], func(s *status.SyncStatus) bool { return s.Replicas == k && s.State != status.SyncActivating })), nil
 	}
 	return admin.NewReport(results, note, o.UncertainNote(g)), nil
 }

@@ -13,7 +13,7 @@ import (
 	"gosentinel/internal/base/rng"
 	"gosentinel/internal/testkit/tier"
 	"gosentinel/internal/wire/resp"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 const testFailbackAfter = 10 * time.Second
@@ -119,7 +119,7 @@ func TestRebootOfThePreferredHostEndsTheHold(t *testing.T) {
 	require.False(t, preferred.IsMaster())
 	require.True(t, w.RunUntil(time.Minute, preferred.IsMaster), explanation(w.nodes[1]))
 	w.Run(5 * time.Second)
-	isFailback := func(r *sentinel.Report) bool { return r.Cause == "failback" && r.Result == "switched" }
+	isFailback := func(r *status.Report) bool { return r.Cause == "failback" && r.Result == "switched" }
 	require.True(t, slices.ContainsFunc(w.nodes, func(n *Node) bool { return slices.ContainsFunc(n.reports, isFailback) }))
 	require.Empty(t, w.Violations())
 }

@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // syncWatch checks the guarantee of synchronous mode for one group. A server's data is a log of
@@ -408,9 +409,9 @@ func (n *Node) syncStatus(group string) (fields map[string]string) {
 
 // poll notes whether a Sentinel reports the mode as active.
 func (s *syncWatch) poll(n *Node, group string) {
-	status := n.syncStatus(group)
-	epoch, _ := integer(status["epoch"])
-	if status["state"] == string(sentinel.SyncActive) && s.activeEpoch == 0 && !s.lossAccepted(uint64(epoch), ^uint64(0)) {
+	sync := n.syncStatus(group)
+	epoch, _ := integer(sync["epoch"])
+	if sync["state"] == string(status.SyncActive) && s.activeEpoch == 0 && !s.lossAccepted(uint64(epoch), ^uint64(0)) {
 		s.activeEpoch, s.activeAt = uint64(epoch), s.w.now
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/base/rng"
 	"gosentinel/internal/rules/syncrep"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/status"
 )
 
 // SyncSeeds is the first seed of the runs in synchronous mode.
@@ -176,8 +176,8 @@ func (f *syncFaults) recover() time.Duration {
 		why = f.await(f.p.settleWithin())
 	}
 	if record := s.newest(); why != "" && w.mustStop(&record, f.p.DownAfter) {
-		if status := w.nodes[0].syncStatus(syncGroup); status["state"] == string(sentinel.SyncActive) || status["reason"] == "" {
-			w.check.fail(w.nodes[0].name, "SY-14", "reports %q for a group that has stopped", status["state"])
+		if sync := w.nodes[0].syncStatus(syncGroup); sync["state"] == string(status.SyncActive) || sync["reason"] == "" {
+			w.check.fail(w.nodes[0].name, "SY-14", "reports %q for a group that has stopped", sync["state"])
 		}
 		s.Stopped++
 		// An operator repeats a FORCE that meets an automatic attempt.
@@ -297,8 +297,8 @@ func (f *syncFaults) unhealthy() string {
 	for _, n := range w.nodes {
 		if f.p.Sync.K > 0 {
 			w.check.sync.poll(n, syncGroup)
-			if status := n.syncStatus(syncGroup); status["state"] != string(sentinel.SyncActive) || status["replicas"] != strconv.Itoa(f.k) {
-				return fmt.Sprintf("%s reports %q with sync-replicas %s: %s", n.name, status["state"], status["replicas"], status["reason"])
+			if s := n.syncStatus(syncGroup); s["state"] != string(status.SyncActive) || s["replicas"] != strconv.Itoa(f.k) {
+				return fmt.Sprintf("%s reports %q with sync-replicas %s: %s", n.name, s["state"], s["replicas"], s["reason"])
 			}
 		}
 		if at, _ := n.View(syncGroup); at != master {

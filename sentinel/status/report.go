@@ -1,4 +1,4 @@
-package sentinel
+package status
 
 import (
 	"fmt"
@@ -114,10 +114,10 @@ func (r *Report) Headline() string {
 		if writable, ok := r.Phases["writable_us"]; ok {
 			text += " in " + Lasting(time.Duration(writable)*time.Microsecond)
 		}
-		if held, ok := r.Phases[PhaseHeld]; ok && r.Cause != causeCluster {
+		if held, ok := r.Phases[PhaseHeld]; ok && r.Cause != CauseCluster {
 			text += " (on hold for " + Lasting(time.Duration(held)*time.Microsecond) + ")"
 		}
-		if r.Cause == causeCluster {
+		if r.Cause == CauseCluster {
 			text += ", promoted by the cluster"
 		}
 	case "confirmed":
@@ -174,3 +174,9 @@ func (r *Report) Text() string {
 	}
 	return b.String()
 }
+
+// CauseCluster is the cause of a switch that a Redis Cluster made without a command from
+// a Sentinel. The Sentinels still hold an election, but only to record the new master.
+//
+// Rule: O-36.
+const CauseCluster = "cluster"
