@@ -9,6 +9,7 @@ import (
 	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/refusal"
 )
 
 // What is sent to nodes of a cluster that is watched. A replica is told to have itself
@@ -83,27 +84,27 @@ func (c *Core) withdrawOrder(r *replica) {
 // holds back what is published there, and all that follows on the same connection.
 func (f *failover) awaitsNode() bool { return f.switchesNode && f.state == stateWaitPromotion }
 
-// refuseHandover is why a master that is up cannot hand over to r now, or "". Redis 7.0 counts
+// refuseHandover is why a master that is up cannot hand over to r now, or nil. Redis 7.0 counts
 // the votes of a node's last election for the next one, if that comes within four node-timeouts;
 // and masters vote for nobody whom they take for a master still. In both cases writes would stand
 // still for five seconds, or be lost.
 //
 // Rule: CL-40. docs/spec/redis/cluster-facts.md, 3.1 and 3.2.
-func (c *Core) refuseHandover(m *master, r *replica) string {
+func (c *Core) refuseHandover(m *master, r *replica) refusal.Reason {
 	if r == nil {
-		return ""
+		return nil
 	}
 	why := c.refuseDuringMigration(m)
 	if why != "" {
-		return "ERR " + why
+		return refusal.Quoted("ERR " + why)
 	}
 	rc := m.shard.of
 	x, timeout := rc.member(r.addr), c.outlook(rc).Timeout()
 	left := max(x.electedAt+4*timeout, x.masterAt+timeout/2) + time.Second - c.now.Mono
 	if left <= 0 {
-		return ""
+		return nil
 	}
-	return "ERR " + r.name + " was demoted too recently for the cluster to elect it. Try again in " + itoa(int(left/time.Second)+1) + " s"
+	return refusal.RecentlyDemoted{Replica: r.name, Wait: left}
 }
 
 // nodeChanged takes that a node has another role than before.

@@ -107,7 +107,7 @@ func (c *Core) restoreRole(rc *redisCluster) {
 		return
 	}
 	want := failoverRequest{to: m.replicas[k].addr}
-	if c.refusal(m, &want) != "" {
+	if c.failoverRefusal(m, &want) != nil {
 		return // nothing was tried: it may be possible in a second
 	}
 	what := fmt.Sprintf("Moving the master of '%s' from %s to %s to restore its placement", m.name, moves[0].From, moves[0].To)

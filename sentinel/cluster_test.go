@@ -10,6 +10,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/internal/refusal"
 )
 
 func nodeID(n int) string { return fmt.Sprintf("%040x", n) }
@@ -190,7 +191,7 @@ func TestWhoFollowsAnotherThanTheOwnerIsNotChosen(t *testing.T) {
 	require.Len(t, m.replicas, 2)
 	for _, x := range m.replicas {
 		why := r.c.bars(x, &failoverRequest{})
-		require.Equal(t, x.addr.IP == "10.0.0.4", why == "it replicates from a node other than this shard's master", "%s: %s", x.addr, why)
+		require.Equal(t, x.addr.IP == "10.0.0.4", why == refusal.FollowsOtherNode, "%s: %s", x.addr, why)
 	}
 }
 
@@ -234,9 +235,9 @@ func TestANodeThatMayNotTakeOver(t *testing.T) {
 	m := r.c.byName["drx/0"]
 	require.Empty(t, r.c.bars(m.replicas[0], &failoverRequest{}))
 	m.sdown = true
-	require.Equal(t, "it has not yet reported which master it replicates from", r.c.bars(m.replicas[0], &failoverRequest{}))
+	require.Equal(t, refusal.SourceUnreported, r.c.bars(m.replicas[0], &failoverRequest{}))
 	r.c.clusters[0].memberToChange(m.replicas[0].addr).toldAt = m.replicas[0].link.cmd.triedAt + 1
 	require.Empty(t, r.c.bars(m.replicas[0], &failoverRequest{}))
 	r.c.hearNodes(r.c.clusters[0], nil, resp.Str(strings.Replace(nodesText(1), "slave "+nodeID(1), "slave,nofailover "+nodeID(1), 1)))
-	require.Equal(t, "its own configuration excludes it from failover", r.c.bars(m.replicas[0], &failoverRequest{}))
+	require.Equal(t, refusal.NodeOptedOut, r.c.bars(m.replicas[0], &failoverRequest{}))
 }

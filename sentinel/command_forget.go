@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/refusal"
 )
 
 // Replicas and Sentinels that are gone for good are remembered: one that is only out
@@ -64,9 +65,9 @@ func (c *Core) forgetReplica(in Request, host string, port []byte, force bool) {
 	case r == nil:
 		c.refuse(in.ID, textNoReplica)
 	case m.failover.state != stateNone:
-		c.refuse(in.ID, textInProgress)
+		c.refuse(in.ID, refusal.InProgress.String())
 	case !m.sdown && m.listed(r) != nil:
-		c.refuse(in.ID, "ERR "+r.name+" is still a replica of the master. Stop it or point it to another master first")
+		c.refuse(in.ID, refusal.StillReplica{Replica: r.name}.String())
 	case m.refuseForgetMember(r) != "":
 		c.refuse(in.ID, m.refuseForgetMember(r))
 	default:
@@ -106,8 +107,8 @@ func (c *Core) forgetSentinel(in Request, id string, force bool) {
 		if p == nil {
 			continue
 		}
-		if why := c.refuseForget(p, force); why != "" {
-			c.refuse(in.ID, why)
+		if why := c.refuseForget(p, force); why != nil {
+			c.refuse(in.ID, why.String())
 			return
 		}
 		gone = append(gone, p)
@@ -125,21 +126,21 @@ func (c *Core) forgetSentinel(in Request, id string, force bool) {
 	c.awaitAcks(w)
 }
 
-// refuseForget is why p is not forgotten, as the reply says it, or "".
-func (c *Core) refuseForget(p *peer, force bool) string {
+// refuseForget is why p is not forgotten, or nil.
+func (c *Core) refuseForget(p *peer, force bool) refusal.Reason {
 	m := p.of
 	usable, voters := c.usable(m), m.voters()
 	hasExpected := m.expectedSentinels() > 0 && usable >= m.expectedSentinels()
 	switch {
 	case !p.sdown || c.now.Mono-p.heardAt < forgetQuiet:
-		return "ERR Sentinel " + p.runID + " is still running. Stop it first"
+		return refusal.StillRunning{RunID: p.runID}
 	case m.failover.state != stateNone:
-		return textInProgress
+		return refusal.InProgress
 	// Else each side of a cut could make itself a majority.
 	case usable < quorum.Majority(voters) && !force && !hasExpected:
-		return "NOQUORUM " + itoa(usable) + " of " + itoa(voters) + " Sentinels usable, but SENTINEL FORGET needs a majority. Add FORCE to continue anyway"
+		return refusal.NoMajority{Usable: usable, Voters: voters}
 	}
-	return ""
+	return nil
 }
 
 // recallReplicas makes those replicas known again that a RESET has forgotten, as

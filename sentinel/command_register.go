@@ -10,6 +10,7 @@ import (
 	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
 )
 
@@ -46,7 +47,7 @@ func (c *Core) registerCommand(in Request) {
 	default:
 		c.recordConditions(m, addr, runID, conditions)
 		role, reason := c.register(m, addr, runID)
-		reply := c.registration(m, role, reason, c.reliance(m, addr, runID))
+		reply := c.registration(m, role, refusal.Text(reason), c.reliance(m, addr, runID))
 		if m.shard != nil {
 			reply.Elems = append(reply.Elems, resp.Str("standing"), resp.Str(string(c.nodeStanding(m, addr))), resp.Str("master-id"), resp.Str(m.shard.owner))
 		}
@@ -139,10 +140,10 @@ func (c *Core) reliance(m *master, addr replication.Addr, runID string) membersh
 }
 
 // register returns what the server counts as, and the reason if it is pending.
-func (c *Core) register(m *master, addr replication.Addr, runID string) (membership.Role, string) {
+func (c *Core) register(m *master, addr replication.Addr, runID string) (membership.Role, refusal.Reason) {
 	i := m.instanceAt(addr)
 	if i == nil && m.shard != nil {
-		return membership.Pending, "it has not joined its shard; if that lasts, run 'gosentinel apply'"
+		return membership.Pending, refusal.PendingNotInShard
 	}
 	if i == nil {
 		return membership.Pending, c.considerApplicant(m, addr, runID)
@@ -156,60 +157,59 @@ func (c *Core) register(m *master, addr replication.Addr, runID string) (members
 	}
 	reason := c.whyPending(i, runID)
 	switch {
-	case reason != "":
+	case reason != nil:
 		return membership.Pending, reason
 	case i == m.currentInstance():
-		return membership.Master, ""
+		return membership.Master, nil
 	case m.sync.record.HasProcess(runID):
-		return membership.Member, ""
+		return membership.Member, nil
 	}
-	return membership.Replica, ""
+	return membership.Replica, nil
 }
 
-// whyPending says why a monitored server is neither the master nor in sync, or returns "".
+// whyPending says why a monitored server is neither the master nor in sync, or returns nil.
 //
 // Rule: M-2.
-func (c *Core) whyPending(i *instance, runID string) string {
+func (c *Core) whyPending(i *instance, runID string) refusal.Reason {
 	m, in := i.of, &i.info
 	isMaster := i == m.currentInstance()
 	inSync := in.Role == replication.Replica && in.LinkUp && in.ReplID == m.currentInstance().info.ReplID
 	switch {
 	case !i.reportedOnThisConnection() || i.runID != runID:
-		return "the Sentinel has not reached this process; if that lasts, run 'gosentinel status'"
+		return refusal.PendingUnreached
 	case in.Loading:
-		return "it is loading its data"
+		return refusal.PendingLoading
 	case membership.Unassigned(in):
-		return "it has no role yet; if that lasts, run 'gosentinel explain'"
+		return refusal.PendingUnassigned
 	case i.sdown || isMaster && in.Role != replication.Master:
-		return "the Sentinel considers it down"
+		return refusal.PendingDown
 	case !isMaster && !inSync:
-		return "it is not in sync with the master"
+		return refusal.PendingOutOfSync
 	case m.wantsSync() && c.mayJoin(i) && !m.sync.record.HasProcess(runID):
-		return "it is not a member of the synchronous group yet"
+		return refusal.PendingNotMember
 	}
-	return ""
+	return nil
 }
 
 // considerApplicant checks an unknown server, starts monitoring it if it may join, and returns
 // why it does not count yet. Until then, the server gets no hello and no role change.
 //
 // Rule: M-3.
-func (c *Core) considerApplicant(m *master, addr replication.Addr, runID string) string {
-	const checking = "the Sentinel is checking it"
+func (c *Core) considerApplicant(m *master, addr replication.Addr, runID string) refusal.Reason {
 	m.applicants = slices.DeleteFunc(m.applicants, func(g *guide) bool { return g.over && c.now.Mono > g.asked+applicantTTL+selectMax })
 	k := slices.IndexFunc(m.applicants, func(g *guide) bool { return g.addr.Same(addr) })
 	switch {
 	case c.isUndeclared(m.options.Servers, addr):
-		return "it is not in the declared list of servers"
+		return refusal.PendingUndeclared
 	case addr.IP == "":
-		return "its host name has not been resolved"
+		return refusal.PendingUnresolved
 	case len(m.replicas) >= maxReplicas || k < 0 && len(m.applicants) >= maxApplicants:
-		return "the Sentinel has reached its limit of servers"
+		return refusal.PendingLimit
 	case k < 0:
 		m.applicants = append(m.applicants, c.queryAside(m, addr, 0))
-		return checking
+		return refusal.PendingCheck
 	case !m.applicants[k].over:
-		return checking
+		return refusal.PendingCheck
 	}
 	g := m.applicants[k]
 	source, _ := c.addressAsKnown(g.info.MasterHost, g.info.MasterPort)
@@ -217,15 +217,15 @@ func (c *Core) considerApplicant(m *master, addr replication.Addr, runID string)
 		RunID: runID, Info: &g.info, FollowsMaster: source.Same(m.addr),
 		SharesHistory: m.isGroupReplID(g.info.ReplID),
 	}
-	refusal := applicant.Refusal()
-	if refusal == "" {
+	reason := refusal.Quote(applicant.Refusal())
+	if reason == nil {
 		m.applicants = slices.Delete(m.applicants, k, k+1)
 		c.learnReplica(m, replication.Reported{Host: addr.Host, Port: addr.Port})
-		return "it has just been registered"
+		return refusal.PendingRegistered
 	}
 	if c.now.Mono > g.asked+applicantTTL {
 		c.renewLookup(addr.Host)
 		m.applicants[k] = c.queryAside(m, c.names.rotate(addr, g.round+1), g.round+1)
 	}
-	return refusal
+	return reason
 }

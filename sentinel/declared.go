@@ -86,7 +86,7 @@ func (c *Core) removeUndeclaredPeer(m *master, isSettled bool) {
 		switch {
 		case hasCount && c.isReplacedPeer(p):
 			reason = "the expected number of other Sentinels is healthy"
-		case !hasCount && isSettled && p.sdown && c.isUndeclared(m.options.Peers, p.addr) && c.refuseForget(p, false) == "":
+		case !hasCount && isSettled && p.sdown && c.isUndeclared(m.options.Peers, p.addr) && c.refuseForget(p, false) == nil:
 			reason = "not in the declared list of Sentinels"
 		default:
 			continue

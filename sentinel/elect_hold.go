@@ -1,14 +1,11 @@
 package sentinel
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/base/plural"
-	"gosentinel/internal/wire/syntax"
-	"gosentinel/sentinel/status"
+	"gosentinel/sentinel/internal/refusal"
 )
 
 // What an operator has set that holds an automatic failover back, though the master
@@ -26,30 +23,30 @@ func (c *Core) heldUntil(m *master) time.Duration {
 	return max(c.maintenanceHold(m), c.limitedUntil(m), c.streamingUntil(m), c.clusterHold(m), c.retryEnd(m))
 }
 
-// heldBy says what holds it back, "" for nothing.
-func (c *Core) heldBy(m *master) string {
+// heldBy returns what postpones an automatic failover of m, or nil.
+func (c *Core) heldBy(m *master) refusal.Reason {
 	now, limit := c.now.Mono, &m.options.FailoverLimit
 	switch {
 	case c.isHeldByMaintenance(m):
 		return c.maintenanceLeft(m)
 	case now < c.limitedUntil(m):
-		return fmt.Sprintf("failover-limit reached (%s within %d s); run `SENTINEL ACK %s` to resume", plural.Count(limit.Most, "failover"), limit.Within/time.Second, syntax.RedisWord(m.name))
+		return refusal.FailoverLimit{Master: m.name, Most: limit.Most, Within: limit.Within}
 	case now < c.streamingUntil(m):
-		return fmt.Sprintf("the master is still streaming to %s (waiting up to %d s more)", plural.Count(c.goodReplicas(m), "replica"), (c.streamingUntil(m)-now)/time.Second)
+		return refusal.Streaming{Replicas: c.goodReplicas(m), Left: c.streamingUntil(m) - now}
 	case now < c.clusterHold(m):
 		return c.whyShardWaits(m)
 	case now < c.retryEnd(m):
-		return fmt.Sprintf("a replica or Sentinel has reconnected, so this Sentinel retries the master (waiting up to %s more)", status.Lasting(c.retryEnd(m)-now))
+		return refusal.Retrying{Left: c.retryEnd(m) - now}
 	}
-	return ""
+	return nil
 }
 
 // whyShardWaits does not promise an election that has no candidate.
-func (c *Core) whyShardWaits(m *master) string {
+func (c *Core) whyShardWaits(m *master) refusal.Reason {
 	if !slices.ContainsFunc(m.replicas, func(r *replica) bool { return !r.sdown }) {
-		return "no replica of this shard is up"
+		return refusal.ShardWithoutReplica{}
 	}
-	return c.decide(m).Because
+	return refusal.Quote(c.decide(m).Because)
 }
 
 // limitedUntil is till when m has had as many switches as failover-limit allows.

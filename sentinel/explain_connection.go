@@ -3,6 +3,7 @@ package sentinel
 import (
 	"strings"
 
+	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
 )
 
@@ -66,17 +67,17 @@ func (c *Core) connectionErrors(m *master) (all []status.ConnectionError) {
 	return all
 }
 
-// unreachable says why this Sentinel has no working connection to the master, or returns "".
-func (c *Core) unreachable(m *master) string {
+// unreachable says why this Sentinel has no working connection to the master, or returns nil.
+func (c *Core) unreachable(m *master) refusal.Reason {
 	i := m.currentInstance()
 	e := c.connectionError(i)
 	switch {
 	case e != nil:
-		return e.Summary()
+		return refusal.Quote(e.Summary())
 	case i.link.neverReplied():
-		return "master " + c.replicaName(i.addr) + " has not replied since monitoring began"
+		return refusal.NeverReplied{Master: c.replicaName(i.addr)}
 	}
-	return ""
+	return nil
 }
 
 // withRootCause starts a sentence with the master's connection error if that explains the rest.
@@ -88,7 +89,7 @@ func (c *Core) withRootCause(m *master, sentence string) string {
 	if !isRootCause {
 		return sentence
 	}
-	cause := c.unreachable(m)
+	cause := refusal.Text(c.unreachable(m))
 	if strings.HasPrefix(sentence, cause) {
 		return sentence
 	}

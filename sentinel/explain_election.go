@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
 )
 
@@ -61,7 +62,7 @@ func (e explainer) describeHold(name quorum.HoldName) (why, rule string) {
 	case quorum.HoldEpochs:
 		return "the current epoch is at its maximum", "E-15"
 	case quorum.HoldPolicy:
-		return c.heldBy(m), "G-81"
+		return refusal.Text(c.heldBy(m)), "G-81"
 	case quorum.HoldBestCopy:
 		return "another server may have a better copy", "D-8"
 	case quorum.HoldMembers:

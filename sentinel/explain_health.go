@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
 )
 
@@ -36,17 +37,17 @@ func (m *master) hasRejectedWrites() bool {
 	return m.info.MinReplicas && m.process.rejections.AreCurrent
 }
 
-// impairment says why a master that is up does not serve its clients, or "" if it does.
-func (m *master) impairment() string {
+// impairment says why a master that is up does not serve its clients, or nil if it does.
+func (m *master) impairment() refusal.Reason {
 	switch {
 	case m.loading():
-		return "the master is loading its data set and rejects commands (LOADING)"
+		return refusal.Loading
 	case m.rejectsWrites():
-		return "the master rejects writes (NOREPLICAS): it has no good replica for min-replicas-to-write"
+		return refusal.NoReplicas
 	case m.isLinkedSeed():
-		return "the configured master is a replica of " + replication.Join(m.info.MasterHost, m.info.MasterPort)
+		return refusal.SeedIsReplica{Source: replication.Join(m.info.MasterHost, m.info.MasterPort)}
 	}
-	return ""
+	return nil
 }
 
 // tlsFailure is the TLS error that ends the connections to i, or "".
@@ -87,8 +88,8 @@ func (c *Core) withTLSCause(m *master, sentence string) string {
 
 // health gives the problems that PING replies do not show.
 func (e explainer) health() (reasons []status.Reason) {
-	if why := e.m.impairment(); why != "" && !e.m.sdown {
-		reasons = append(reasons, status.Reason{Code: "serving", OK: status.Bad, Text: why, Rule: "O-32", Data: facts("loading", e.m.loading())})
+	if why := e.m.impairment(); why != nil && !e.m.sdown {
+		reasons = append(reasons, status.Reason{Code: "serving", OK: status.Bad, Text: why.String(), Rule: "O-32", Data: facts("loading", e.m.loading())})
 	}
 	e.m.eachTLSFailure(func(i *instance, cause string) {
 		address := e.c.replicaName(i.addr)

@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/internal/base/plural"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
 )
 
@@ -41,7 +42,7 @@ func (c *Core) stateVerdict(m *master) (status.Verdict, string) {
 	case m.sdown:
 		return status.VerdictSuspected, fmt.Sprintf("SDOWN for %s; reported down by %d of %s, quorum is %d", status.Lasting(c.now.Mono-m.sdownSince), c.agreeing(m), plural.Count(m.voters(), "Sentinel"), m.options.Quorum)
 	}
-	if why := cmp.Or(m.impairment(), c.unreachable(m), c.syncImpairment(m)); why != "" {
+	if why := cmp.Or(refusal.Text(m.impairment()), refusal.Text(c.unreachable(m)), c.syncImpairment(m)); why != "" {
 		return status.VerdictNotReady, why
 	}
 	if m.usesLeases() && c.usable(m) < quorum.Majority(m.voters()) {
@@ -61,9 +62,9 @@ func (c *Core) verdictOfOutage(m *master) (status.Verdict, string) {
 	b, el := &m.ballot, &m.election
 	switch {
 	case c.isHeldByMaintenance(m):
-		return status.VerdictMaintenance, down + c.heldBy(m)
-	case c.heldBy(m) != "":
-		return status.VerdictHeld, down + "failover blocked: " + c.heldBy(m)
+		return status.VerdictMaintenance, down + refusal.Text(c.heldBy(m))
+	case c.heldBy(m) != nil:
+		return status.VerdictHeld, down + "failover blocked: " + refusal.Text(c.heldBy(m))
 	case usable < need:
 		return status.VerdictNoMajority, fmt.Sprintf("%s%d of %s usable, %d needed", down, usable, plural.Count(m.voters(), "Sentinel"), need)
 	case b.Unfinished(m.configEpoch) && b.Vote != c.self() && b.LockEnd(c.standing(m)) > now:
@@ -104,16 +105,16 @@ func (c *Core) notReady(m *master) string {
 	switch {
 	case c.tilt:
 		return "TILT"
-	case m.impairment() != "":
-		return m.impairment()
-	case c.unreachable(m) != "":
-		return c.unreachable(m)
+	case m.impairment() != nil:
+		return refusal.Text(m.impairment())
+	case c.unreachable(m) != nil:
+		return refusal.Text(c.unreachable(m))
 	case c.syncImpairment(m) != "":
 		return c.syncImpairment(m)
 	case c.inMaintenance(m):
-		return c.maintenanceLeft(m)
+		return c.maintenanceLeft(m).String()
 	case now < c.limitedUntil(m):
-		return c.heldBy(m)
+		return refusal.Text(c.heldBy(m))
 	case usable < need:
 		return fmt.Sprintf("%d of %s usable, %d needed", usable, plural.Count(m.voters(), "Sentinel"), need)
 	case c.disk.sick && !c.disk.failing:

@@ -12,6 +12,7 @@ import (
 	"gosentinel/internal/wire/reply"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
 )
 
@@ -174,15 +175,15 @@ func (c *Core) dueFailback(m *master) *replica {
 	return target
 }
 
-// startFailback ends the preparation. refusal is why a coordinated failover is not possible, or "".
-func (c *Core) startFailback(p *preparation, refusal string) {
+// startFailback ends the preparation. obstacle is why a coordinated failover is not possible, or nil.
+func (c *Core) startFailback(p *preparation, obstacle refusal.Reason) {
 	m, target := p.of, c.dueFailback(p.of)
 	if target == nil || !target.addr.Same(p.want.to) {
 		return // something has changed, or a peer was first
 	}
-	m.failback.refusal = refusal
-	if refusal != "" {
-		c.note(&m.instance, "is not the preferred server, but a coordinated failover is not possible", refusal)
+	m.failback.refusal = refusal.Text(obstacle)
+	if obstacle != nil {
+		c.note(&m.instance, "is not the preferred server, but a coordinated failover is not possible", obstacle.String())
 		return
 	}
 	m.failback.attempts = min(m.failback.attempts+1, failback.MaxAttempts)

@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/internal/base/plural"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/refusal"
 )
 
 // Proxies acknowledge no write from the moment a leader is elected (P-23). The
@@ -26,7 +27,7 @@ type catchUp struct {
 	target   replication.Position // the master's, once it has reported it
 	runID    string               // of the master process that reported target
 	nextPoll time.Duration        // when the candidate is polled again
-	excuse   string               // why a candidate is promoted without having caught up
+	excuse   refusal.Excuse       // why a candidate is promoted without having caught up
 
 	missingBytes int64         // what the candidate lacked at the previous poll
 	progressAt   time.Duration // when that last decreased; 0 = never
@@ -82,17 +83,17 @@ func (c *Core) awaitCatchUp(m *master) bool {
 	gone := m.sourceGone(r)
 	switch {
 	// What a dead master had sent may still be arriving.
-	case inTime && (gone == "" || w.target.Known() && r.info.LinkUp && r.info.ReplID == w.target.ReplID):
+	case inTime && (gone == refusal.NoExcuse || w.target.Known() && r.info.LinkUp && r.info.ReplID == w.target.ReplID):
 		c.pollCatchUp(m, r)
 		return true
-	case gone != "" && f.want.to.Port == 0 && c.anyCaughtUp(m):
+	case gone != refusal.NoExcuse && f.want.to.Port == 0 && c.anyCaughtUp(m):
 		c.logLine(LevelNotice, fmt.Sprintf("Not promoted: %s: it is %s behind, and another replica has caught up", r.describe(c), plural.Count(int(w.target.Missing(&r.info)), "byte")))
 		r.tried = true
 		return c.awaitCatchUp(m)
-	case gone != "":
+	case gone != refusal.NoExcuse:
 		w.excuse = gone
 	case f.want.force:
-		w.excuse = "FORCE was given"
+		w.excuse = refusal.Forced
 	default:
 		c.logLine(LevelWarning, fmt.Sprintf("Failover of '%s' aborted after %d ms, the master is unchanged: %s. "+
 			"Retry when replication has recovered, select another replica with TO, or add FORCE to accept the loss",
@@ -117,17 +118,17 @@ func (w *catchUp) noteProgress(r *replica, now time.Duration) {
 	w.missingBytes = missing
 }
 
-// sourceGone says why r cannot get the missing writes from m, or "" if it still can.
-func (m *master) sourceGone(r *replica) string {
+// sourceGone says why r cannot get the missing writes from m, or NoExcuse if it still can.
+func (m *master) sourceGone(r *replica) refusal.Excuse {
 	w := &m.failover.catchUp
 	switch {
 	case m.sdown && !m.isUnreachableOnlyHere(), !m.connected() && m.link.refusedAt != never:
-		return "the master is down"
+		return refusal.SourceDown
 	// Catching up with a master that lost its data would erase the replica's.
 	case w.target.Known() && w.runID != m.runID, m.copies.lossText != "" && r.info.ReplID != m.info.ReplID:
-		return "the master has restarted"
+		return refusal.SourceRestarted
 	}
-	return ""
+	return refusal.NoExcuse
 }
 
 // anyCaughtUp reports whether an eligible replica has reached the target.
@@ -163,7 +164,7 @@ func (w *catchUp) shortfall(r *replica) string {
 //
 // Rule: G-28, G-29.
 func (c *Core) logShortfall(m *master, r *replica) {
-	if w := &m.failover.catchUp; w.excuse != "" && w.target.Missing(&r.info) > 0 {
+	if w := &m.failover.catchUp; w.excuse != refusal.NoExcuse && w.target.Missing(&r.info) > 0 {
 		c.logLine(LevelWarning, fmt.Sprintf("Failover of '%s' continues because %s: %s", m.name, w.excuse, w.shortfall(r)))
 	}
 }

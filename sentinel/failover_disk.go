@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gosentinel/quorum"
+	"gosentinel/sentinel/internal/refusal"
 )
 
 // A master whose disk has stalled keeps acknowledging writes that its file lacks, and a cold start
@@ -109,13 +110,13 @@ func (c *Core) givesWayToRival(m *master) bool {
 	})
 }
 
-// startDiskSwitchover ends the preparation. obstacle is why a coordinated failover is not possible, or "".
-func (c *Core) startDiskSwitchover(m *master, want failoverRequest, obstacle string) {
+// startDiskSwitchover ends the preparation. obstacle is why a coordinated failover is not possible, or nil.
+func (c *Core) startDiskSwitchover(m *master, want failoverRequest, obstacle refusal.Reason) {
 	if !c.wantsDiskSwitchover(m) {
 		return // the disk has recovered, or a peer was first
 	}
-	if obstacle != "" {
-		c.note(&m.instance, "has a stalled disk, but a coordinated failover is not possible", obstacle)
+	if obstacle != nil {
+		c.note(&m.instance, "has a stalled disk, but a coordinated failover is not possible", obstacle.String())
 		return
 	}
 	s := &m.diskSwitchover

@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/base/plural"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/internal/refusal"
 )
 
 // Bounds of a manual failover (E-62, E-63).
@@ -17,7 +18,7 @@ const (
 )
 
 // manualFailover begins the failover that an operator asked for, and that nothing
-// speaks against (see refusal).
+// speaks against (see failoverRefusal).
 //
 // Rule: B-740, E-61, K-2.5, G-14.
 func (c *Core) manualFailover(m *master, id ReqID, want failoverRequest) {
@@ -70,7 +71,7 @@ func (c *Core) countManual(m *master) {
 		case m.shard != nil: // cluster nodes do not obey a single Sentinel (CL-40)
 			c.abortUnelected(m, LogShardFailoverAborted, "Failover of '"+m.name+"' aborted: not enough votes")
 		case f.want.protectsLeases(m):
-			c.abortUnelected(m, "", fmt.Sprintf("Failover of '%s' aborted with %d of %s. %s", m.name, m.votes(), plural.Count(m.need(), "vote"), textNeedsForce))
+			c.abortUnelected(m, "", fmt.Sprintf("Failover of '%s' aborted with %d of %s. %s", m.name, m.votes(), plural.Count(m.need(), "vote"), refusal.LeasesAdvice))
 		default:
 			c.force(m)
 		}

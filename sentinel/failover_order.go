@@ -125,7 +125,7 @@ func (c *Core) orderReply(i *instance, p *pending, v resp.Value) {
 		c.aloneReply(i, p, v)
 		return
 	}
-	refused := refusal(v)
+	refused := roleChangeError(v)
 	if refused == "" {
 		i.clientsDisconnected(c.now.Mono)
 		// EXEC worked, but single commands in it may have failed.
@@ -147,9 +147,9 @@ func (c *Core) orderReply(i *instance, p *pending, v resp.Value) {
 	c.repeatAlone(i, *p.order)
 }
 
-// refusal is the error of a transaction, or of the SLAVEOF in it; "" if there
+// roleChangeError is the error of a transaction, or of the SLAVEOF in it; "" if there
 // is none.
-func refusal(v resp.Value) string {
+func roleChangeError(v resp.Value) string {
 	// Of what EXEC answers the SLAVEOF is the first: only that says whether the order was taken.
 	if v.Kind == resp.Array && len(v.Elems) > 0 {
 		v = v.Elems[0]

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/base/plural"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/refusal"
 )
 
 // Before a master is asked to hand over, it and its replicas are asked whether they
@@ -51,7 +51,7 @@ type preparation struct {
 // Rule: G-12.
 func (c *Core) prepare(m *master, id ReqID, want failoverRequest) {
 	if len(c.preparations) >= preparationMost {
-		c.refuse(id, "ERR Too many failover requests are pending. Try again later")
+		c.refuse(id, refusal.TooManyRequests.String())
 		return
 	}
 	p := &preparation{id: id, of: m, want: want, asked: c.now.Mono, said: map[*instance]string{}, probes: want.coordinated || want.prefersCoordination(m)}
@@ -141,7 +141,7 @@ func (p *preparation) act(c *Core) {
 	}
 	c.coordinateIfPossible(p)
 	target, why := c.prepared(p)
-	bad := c.refusal(m, &p.want)
+	bad := c.failoverRefusal(m, &p.want)
 	switch {
 	case p.want.stalledDisk:
 		c.startDiskSwitchover(m, p.want, cmp.Or(bad, why))
@@ -149,10 +149,10 @@ func (p *preparation) act(c *Core) {
 		c.startFailback(p, cmp.Or(bad, why))
 	case p.want.dryRun:
 		c.reply(p.id, resp.List(c.rehearsal(p, target, bad, why)...))
-	case bad != "":
-		c.refuse(p.id, bad)
-	case why != "":
-		c.refuse(p.id, "ERR Coordinated failover is not possible: "+why)
+	case bad != nil:
+		c.refuse(p.id, bad.String())
+	case why != nil:
+		c.refuse(p.id, refusal.CannotCoordinate{Obstacle: why}.String())
 	default:
 		if p.want.coordinated && p.want.timeout == 0 {
 			p.want.timeout = p.usualTimeout(target)
@@ -172,7 +172,7 @@ func (c *Core) coordinateIfPossible(p *preparation) {
 	plain, _ := c.prepared(p)
 	p.want.coordinated = true
 	target, obstacle := c.prepared(p)
-	p.want.coordinated = obstacle == "" && target == plain && !p.refusesAck(target)
+	p.want.coordinated = obstacle == nil && target == plain && !p.refusesAck(target)
 	if p.want.coordinated {
 		p.want.timeout = selectMax // as long as the plain failover would wait for its replica
 	}
@@ -203,31 +203,31 @@ func (p *preparation) refusesAck(r *replica) bool {
 }
 
 // prepared is the replica that would take over, nil if there is none, and why m
-// would not hand over to it, "" if it would.
+// would not hand over to it, nil if it would.
 //
 // Rule: G-12.
-func (c *Core) prepared(p *preparation) (target *replica, why string) {
+func (c *Core) prepared(p *preparation) (target *replica, why refusal.Reason) {
 	m, in := p.of, &p.of.info
 	target = c.manualDecision(m, &p.want).replica()
 	if !p.want.coordinated {
-		return target, ""
+		return target, nil
 	}
 	said := p.said[&m.instance]
 	switch {
 	case c.tilt:
-		return target, "TILT"
+		return target, refusal.Tilt
 	case m.sdown || !m.connected():
-		return target, "the master is down"
+		return target, refusal.MasterDown
 	case m.role != replication.Master:
-		return target, "the master is a replica"
+		return target, refusal.MasterIsReplica
 	case in.Failover == replication.Untold:
-		return target, "the master does not support the FAILOVER command"
+		return target, refusal.NoFailoverCommand
 	case said != "" && !strings.HasPrefix(said, probeRefusal):
-		return target, "the master replied " + said
+		return target, refusal.ProbeRejected{Reply: said}
 	case in.Failover != replication.NoFailover:
-		return target, "a FAILOVER command is already in progress on the master"
+		return target, refusal.MasterIsFailingOver
 	case target == nil:
-		return target, "the master lists no eligible replica as online"
+		return target, refusal.NoOnlineReplica
 	}
 	lag, most := in.MasterOffset-target.info.Offset, int64(handoverLag)
 	if m.options.MaxLag > 0 {
@@ -235,22 +235,22 @@ func (c *Core) prepared(p *preparation) (target *replica, why string) {
 	}
 	switch {
 	case !p.hasHeard(&m.instance) || !p.hasHeard(&target.instance): // first, as the offsets would be seconds apart
-		return target, "the master or the replica did not reply within 500 ms"
+		return target, refusal.ProbeTimedOut
 	case lag > most:
-		return target, fmt.Sprintf("%s is %s behind", target.name, plural.Count(int(lag), "byte"))
+		return target, refusal.Lagging{Replica: target.name, Bytes: lag}
 	}
-	return target, ""
+	return target, nil
 }
 
 // rehearsal are the lines of a dry run. bad is the error that the command would
 // have been answered with, why what the master would not do.
 //
 // Rule: G-13.
-func (c *Core) rehearsal(p *preparation, target *replica, bad, why string) (lines []resp.Value) {
+func (c *Core) rehearsal(p *preparation, target *replica, bad, why refusal.Reason) (lines []resp.Value) {
 	m := p.of
 	say := func(format string, args ...any) { lines = append(lines, resp.Str(fmt.Sprintf(format, args...))) }
 	verdict, to := "yes", "none"
-	if bad != "" || why != "" {
+	if bad != nil || why != nil {
 		verdict = "no"
 	}
 	d := c.manualDecision(m, &p.want)
@@ -258,7 +258,7 @@ func (c *Core) rehearsal(p *preparation, target *replica, bad, why string) (line
 		to = c.replicaName(chosen.addr)
 	}
 	say("%s", verdict)
-	if bad != "" {
+	if bad != nil {
 		say("reason: %s", bad)
 	}
 	say("target: %s", to)
@@ -278,8 +278,8 @@ func (c *Core) rehearsal(p *preparation, target *replica, bad, why string) (line
 	say("votes: %d usable of %d, %d needed", c.usable(m), m.voters(), quorum.Need(m.voters(), m.options.Quorum))
 	if p.want.coordinated {
 		ready, pause := "ready", fmt.Sprintf("%d ms and a few round trips", ms(pauseLead))
-		if why != "" {
-			ready = why
+		if why != nil {
+			ready = why.String()
 		}
 		if target != nil && p.refusesAck(target) && !m.failoverEndsPause() {
 			pause = "up to 1100 ms, because REPLCONF is not permitted on " + target.name

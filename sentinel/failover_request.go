@@ -9,6 +9,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/refusal"
 )
 
 // failoverRequest is what SENTINEL FAILOVER was asked for. The zero value is the
@@ -40,15 +41,6 @@ func (w failoverRequest) adaptedTo(m *master) failoverRequest {
 	return w
 }
 
-const textInProgress = "INPROG Failover already in progress"
-
-const (
-	textNoGoodReplica = "NOGOODSLAVE No suitable replica to promote"
-	textNotInSync     = "the master is up and no replica is in sync with it. Wait for a replica to finish its sync, or add FORCE to lose the master's data"
-)
-
-const textBadFailover = "ERR Unknown failover option specified"
-
 // Bounds of TIMEOUT, in ms.
 const (
 	minHandover = 100
@@ -59,7 +51,7 @@ const (
 // error of the reply.
 //
 // Rule: G-10, G-11.
-func (c *Core) readFailoverRequest(words [][]byte) (want failoverRequest, bad string) {
+func (c *Core) readFailoverRequest(words [][]byte) (want failoverRequest, bad refusal.Reason) {
 	var host, port, timeout []byte
 	for len(words) > 0 {
 		switch word := strings.ToUpper(string(words[0])); {
@@ -74,19 +66,19 @@ func (c *Core) readFailoverRequest(words [][]byte) (want failoverRequest, bad st
 		case word == "TIMEOUT" && len(words) > 1 && timeout == nil:
 			timeout, words = words[1], words[2:]
 		default:
-			return want, textBadFailover
+			return want, refusal.UnknownOption
 		}
 	}
 	if timeout != nil && !want.coordinated {
-		return want, textBadFailover
+		return want, refusal.UnknownOption
 	}
 	if want.force && want.coordinated {
-		return want, "ERR FORCE cannot be combined with COORDINATED, which always needs the votes of the other Sentinels"
+		return want, refusal.ForceCoordinated
 	}
 	if host != nil {
 		n, ok := resp.ParseInt(port)
 		if !ok || n < 1 || n > 65535 {
-			return want, textBadPort
+			return want, refusal.InvalidPort
 		}
 		if want.to, ok = c.addressAsKnown(string(host), int(n)); !ok {
 			want.to = replication.Addr{Host: string(host), Port: int(n)}
@@ -95,30 +87,30 @@ func (c *Core) readFailoverRequest(words [][]byte) (want failoverRequest, bad st
 	if timeout != nil {
 		n, ok := resp.ParseInt(timeout)
 		if !ok || n < minHandover || n > maxHandover {
-			return want, "ERR Invalid argument '" + echo(string(timeout)) + "' for SENTINEL FAILOVER 'TIMEOUT'"
+			return want, refusal.InvalidTimeout{Value: echo(string(timeout))}
 		}
 		want.timeout = time.Duration(n) * time.Millisecond
 	}
-	return want, ""
+	return want, nil
 }
 
-// bars says why r is not what was asked for, or "".
+// bars says why r is not what was asked for, or nil.
 //
 // Rule: G-16, G-22.
-func (w *failoverRequest) bars(m *master, r *replica) string {
+func (w *failoverRequest) bars(m *master, r *replica) refusal.Reason {
 	switch {
 	case w.to.Port != 0 && !w.to.Same(r.addr):
-		return "TO names another replica"
+		return refusal.NotTarget
 	case w.coordinated && !m.streamsTo(r):
-		return "the master does not list it as online"
+		return refusal.NotOnline
 	case w.stalledDisk && !r.process.fsyncs.Healthy(r.infoAt):
-		return "its disk is not known to be healthy"
+		return refusal.DiskUnproven
 	case w.stalledDisk && w.lossless && !r.isInSync():
-		return "it is not in sync with the master" // a node would pause its writes for seconds
+		return refusal.OutOfSync // a node would pause its writes for seconds
 	case w.replacesWorkingMaster && !m.synchronous() && r.hasOutdatedFiles():
-		return textOutdatedFiles // syncrep has this rule for a synchronous group
+		return refusal.OutdatedFiles // syncrep has this rule for a synchronous group
 	}
-	return ""
+	return nil
 }
 
 // failoverCommand starts a failover by hand, or tells what one would do.
@@ -130,18 +122,18 @@ func (c *Core) failoverCommand(in Request) {
 		return
 	}
 	want, bad := c.readFailoverRequest(in.Args[3:])
-	if bad == "" && want.force && m.shard != nil {
-		bad = "ERR FORCE is not supported for a cluster shard, whose failover always needs the votes of the other Sentinels"
+	if bad == nil && want.force && m.shard != nil {
+		bad = refusal.ForceShard
 	}
 	want = want.adaptedTo(m)
 	// A replica may have finished its sync since its last INFO, so prepare queries it again.
-	recheck := bad == "" && m.failover.state == stateNone && c.manualDecision(m, &want).Guarded
-	if bad == "" && !want.dryRun && !recheck {
-		bad = c.refusal(m, &want)
+	recheck := bad == nil && m.failover.state == stateNone && c.manualDecision(m, &want).Guarded
+	if bad == nil && !want.dryRun && !recheck {
+		bad = c.failoverRefusal(m, &want)
 	}
 	switch {
-	case bad != "":
-		c.refuse(in.ID, bad)
+	case bad != nil:
+		c.refuse(in.ID, bad.String())
 	case want.coordinated, want.dryRun, recheck, want.prefersCoordination(m):
 		c.prepare(m, in.ID, want)
 	default:
@@ -149,52 +141,52 @@ func (c *Core) failoverCommand(in Request) {
 	}
 }
 
-// refusal is why a failover that somebody asks for cannot begin now, as the reply
-// says it; "" if it can. It is judged by what is known, as the operator waits.
+// failoverRefusal returns why a requested failover cannot start now, or nil. It uses only what is
+// already known, because the operator is waiting for the reply.
 //
 // Rule: B-740, K-2.5, G-11.
-func (c *Core) refusal(m *master, want *failoverRequest) string {
+func (c *Core) failoverRefusal(m *master, want *failoverRequest) refusal.Reason {
 	switch {
 	case m.failover.state != stateNone && !want.replacesElection(m):
-		return textInProgress
+		return refusal.InProgress
 	// Our own vote could be the second one in its epoch (E-45).
 	case c.now.Mono < c.votingSuspended.until:
-		return "ERR The configuration could not be saved at startup, so no failover can start in the first 5 seconds"
+		return refusal.VotingSuspended
 	case c.outOfEpochs(m):
-		return "ERR The current epoch is at its maximum, so no failover can start"
+		return refusal.EpochsExhausted
 	case want.lossless && m.sdown:
-		return "ERR Coordinated failover is not possible: the master is down"
+		return refusal.CannotCoordinate{Obstacle: refusal.MasterDown}
 	}
 	if want.to.Port != 0 {
-		if why := c.refuseTarget(m, want); why != "" {
-			return "NOGOODSLAVE " + echo(replication.Join(want.to.Host, want.to.Port)) + " " + why
+		if why := c.refuseTarget(m, want); why != nil {
+			return why
 		}
 	}
 	if m.shard != nil && !m.sdown {
-		if why := c.refuseHandover(m, c.manualDecision(m, want).replica()); why != "" {
+		if why := c.refuseHandover(m, c.manualDecision(m, want).replica()); why != nil {
 			return why
 		}
 	}
 	d := c.manualDecision(m, &failoverRequest{to: want.to, force: want.force})
 	switch {
 	case d.chosen() == nil && m.synchronous() && m.sdown && !want.force:
-		return "NOGOODSLAVE The failover is blocked in synchronous mode: " + c.syncFailoverBlocked(m).String()
+		return refusal.SyncBlocked{Cause: c.syncFailoverBlocked(m)}
 	case d.Guarded:
-		return textNoGoodReplica + ": " + textNotInSync
-	case d.chosen() == nil && slices.ContainsFunc(d.replicas(), func(r bestcopy.Report) bool { return r.Rejection == textOutdatedFiles }):
-		return textNoGoodReplica + ": " + textOutdatedFiles + ". Try again when 'gosentinel ready' succeeds on the replica's host"
+		return refusal.NoReplicaInSync
+	case d.chosen() == nil && slices.ContainsFunc(d.replicas(), func(r bestcopy.Report) bool { return r.Rejection == refusal.OutdatedFiles.String() }):
+		return refusal.AwaitsRewrite
 	case d.chosen() == nil || m.shard == nil && m.ofCluster() && c.successor(m) == nil:
-		return textNoGoodReplica
+		return refusal.NoGoodReplica
 	}
 	if c.usable(m) < quorum.Need(m.voters(), m.options.Quorum) {
 		switch {
 		case want.coordinated || m.shard != nil:
-			return c.quorumReply(m).Str
+			return refusal.NoQuorum{Reply: c.quorumReply(m).Str}
 		case want.protectsLeases(m):
-			return c.quorumReply(m).Str + ". " + textNeedsForce
+			return refusal.NoQuorum{Reply: c.quorumReply(m).Str, ForLeases: true}
 		}
 	}
-	return ""
+	return nil
 }
 
 // prefersCoordination reports whether a plain failover is coordinated if the servers allow it. The
@@ -211,32 +203,27 @@ func (w *failoverRequest) replacesElection(m *master) bool {
 	return w.force && m.failover.state == stateWaitStart
 }
 
-const textNeedsForce = "Proxies use leases on this master and may still be writing to it, so a failover needs votes. " +
-	"Add FORCE to promote without votes and lose those writes"
-
 // protectsLeases reports whether the failover must win an election because of proxies.
 // Leases delay only votes, so they cannot stop a promotion that needs none.
 //
 // Rule: P-29.
 func (w *failoverRequest) protectsLeases(m *master) bool { return !w.force && m.usesLeases() }
 
-// refuseTarget says what is wrong with the replica that was asked for, or "".
+// refuseTarget says what is wrong with the replica that was asked for, or nil.
 //
 // Rule: G-11.
-func (c *Core) refuseTarget(m *master, want *failoverRequest) string {
+func (c *Core) refuseTarget(m *master, want *failoverRequest) refusal.Reason {
+	target := echo(replication.Join(want.to.Host, want.to.Port))
 	r := m.findReplica(want.to)
 	if r == nil {
-		return "is not a replica of this master"
+		return refusal.UnknownTarget{Target: target}
 	}
 	if s := c.successor(m); s != nil && s != r {
-		return "cannot be promoted: " + s.name + " has already replaced the master"
+		return refusal.ReplacedAlready{Target: target, Successor: s.name}
 	}
 	d := c.manualDecision(m, &failoverRequest{to: want.to, force: want.force})
-	switch {
-	case d.Guarded:
-		return "cannot be promoted: " + d.of(r).Rejection + ". Add FORCE to accept that"
-	case d.replica() != r:
-		return "cannot be promoted: " + d.of(r).Rejection
+	if d.Guarded || d.replica() != r {
+		return refusal.RejectedTarget{Target: target, Rejection: d.of(r).Rejection, ForceAccepts: d.Guarded}
 	}
-	return ""
+	return nil
 }

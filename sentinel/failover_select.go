@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/base/plural"
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/refusal"
 )
 
 // The leader waits here for the INFO that a decision needs, and then carries the decision out.
@@ -84,7 +85,7 @@ func (c *Core) freshSince(m *master) time.Duration {
 func (c *Core) awaitsInfo(m *master, d *decision) bool {
 	for _, r := range m.replicas {
 		// Whether a replica is in sync, or a cluster node is excluded, is known only when it has reported.
-		excluded := d.Basis == bestcopy.Current && m.shard == nil && c.bars(r, &m.failover.want) != ""
+		excluded := d.Basis == bestcopy.Current && m.shard == nil && c.bars(r, &m.failover.want) != nil
 		pending := r.connected() && !c.fresh(m, r) || r.reconnecting()
 		if pending && !r.sdown && !r.tried && !excluded {
 			return true
@@ -313,7 +314,7 @@ func (c *Core) explainRejections(m *master, d *decision) {
 	case !c.enoughGood(m):
 		c.logLine(LevelWarning, fmt.Sprintf("Failover of '%s' refused: %s, min-good-replicas is %d", m.name, plural.Count(c.goodReplicas(m), "good replica"), m.options.MinGoodReplicas))
 	case d.Guarded:
-		c.logLine(LevelWarning, "Failover of '"+m.name+"' aborted: "+textNotInSync)
+		c.logLine(LevelWarning, "Failover of '"+m.name+"' aborted: "+refusal.NotInSyncAdvice)
 	case d.AwaitsMaster:
 		c.logLine(LevelWarning, "Failover of '"+m.name+"' refused: "+c.waitText(d))
 	case d.Reason != "" && !m.failover.kind.isManual():

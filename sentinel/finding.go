@@ -13,6 +13,7 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
 )
 
@@ -137,7 +138,7 @@ func (c *Core) findings(m *master) (found diagnose.List) {
 	c.findHostProblems(m, add)
 	c.findRefusedProxies(m, add)
 	c.findPausedWrites(m, add)
-	if why := c.heldBy(m); why != "" && m.odown {
+	if why := c.heldBy(m); why != nil && m.odown {
 		add(diagnose.CodeHeld, &m.instance, "failover blocked: %s", why)
 	}
 	if lasts := c.now.Mono - m.handingSince; m.handing > replication.NoFailover && lasts >= time.Second {
@@ -160,7 +161,7 @@ func (c *Core) findings(m *master) (found diagnose.List) {
 		add(diagnose.CodeTLSMismatch, i, "cannot connect: %s", cause).About(c.replicaName(i.addr))
 	})
 	if m.loading() { // its replicas cannot connect, which is not their fault
-		add(diagnose.CodeLoading, &m.instance, "%s", m.impairment())
+		add(diagnose.CodeLoading, &m.instance, "%s", refusal.Text(m.impairment()))
 	} else if !m.sdown && m.infoAt != never {
 		c.findData(m, add)
 	}

@@ -68,7 +68,7 @@ func (c *Core) hasBrokenLink(r *replica) bool {
 		return false
 	}
 	m := r.of
-	return !m.sdown && !m.loading() && m.failover.state == stateNone && c.unreachable(m) == ""
+	return !m.sdown && !m.loading() && m.failover.state == stateNone && c.unreachable(m) == nil
 }
 
 // lostSpare returns a replica whose absence leaves a synchronous group without a spare member, or nil.

@@ -10,6 +10,7 @@ import (
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/internal/refusal"
 )
 
 // A proxy passes writes on while it holds a lease: enough Sentinels have each promised
@@ -116,7 +117,7 @@ func (c *Core) leaseRow(m *master, holder string, serial int64, ask time.Duratio
 		voters = m.knownVoters()
 	}
 	row := resp.List(resp.Str(m.name), resp.Str(at.Shown(c.announceHostnames)), resp.Int(int64(at.Port)), resp.Int(m.configEpoch.Wire()),
-		resp.Int(ms(granted)), resp.Int(int64(voters)), resp.Str(why))
+		resp.Int(ms(granted)), resp.Int(int64(voters)), resp.Str(refusal.Text(why)))
 	if m.wantsSync() && !m.refusesHolder(holder) {
 		row.Elems = append(row.Elems, c.syncLeaseFields(m, why)...)
 	}
@@ -127,7 +128,7 @@ func (c *Core) leaseRow(m *master, holder string, serial int64, ask time.Duratio
 // or less; why says why not at all. Who asks for nothing hears only that.
 //
 // Rule: P-21, P-25, G-54.
-func (c *Core) grantLease(m *master, holder string, serial int64, ask time.Duration) (granted time.Duration, why string) {
+func (c *Core) grantLease(m *master, holder string, serial int64, ask time.Duration) (granted time.Duration, why refusal.Reason) {
 	l := c.leasesOf(m)
 	// A vote that has elected no leader must be settled now (P-28). Otherwise the master is reevaluated at
 	// a bounded rate, because a fleet sends hundreds of requests each second.
@@ -142,24 +143,24 @@ func (c *Core) grantLease(m *master, holder string, serial int64, ask time.Durat
 	}
 	if m.refusesHolder(holder) {
 		c.logOldProxy(m)
-		return 0, "upgrade"
+		return 0, refusal.LeaseUpgrade
 	}
-	if why = c.whyNoLease(m, l); why != "" || ask == 0 {
+	if why = c.whyNoLease(m, l); why != nil || ask == 0 {
 		return 0, why
 	}
 	// Ended before anybody can see the master down: a failover is no later for it.
 	granted = min(ask, m.currentInstance().link.lastOK+m.downAfter/2-c.now.Mono)
 	if granted < ask/leaseFew {
-		return 0, "down"
+		return 0, refusal.LeaseDown
 	}
 	// A proxy with writes in flight to a lost host releases nothing. A short lease is granted anyway,
 	// because the host may only have lost a packet.
 	granted = min(granted, c.earliestUnreachable(m)-c.now.Mono)
 	if granted < time.Millisecond {
-		return 0, "down"
+		return 0, refusal.LeaseDown
 	}
 	if !l.admits(holder, serial, c.now.Mono) {
-		return 0, "limit"
+		return 0, refusal.LeaseLimit
 	}
 	invariant.That(!m.ballot.Unfinished(m.configEpoch), "P-21", "granting a lease on %s while this Sentinel's vote may still elect a leader", m.name)
 	granted = granted.Truncate(time.Millisecond)
@@ -171,7 +172,7 @@ func (c *Core) grantLease(m *master, holder string, serial int64, ask time.Durat
 		c.general.Leases = true
 		c.change()
 	}
-	return granted, ""
+	return granted, nil
 }
 
 // admits reports whether a request is newer than its holder's lease, or comes from a new holder for which
@@ -192,29 +193,29 @@ func (l *leases) admits(holder string, serial int64, now time.Duration) bool {
 	return len(l.holders) < maxHolders
 }
 
-// whyNoLease is why nothing is granted on m; "" = something is.
+// whyNoLease is why nothing is granted on m; nil = something is.
 //
 // Rule: P-21, P-27.
-func (c *Core) whyNoLease(m *master, l *leases) string {
+func (c *Core) whyNoLease(m *master, l *leases) refusal.Reason {
 	switch {
 	// Without a count, a Sentinel that has not met the others does not know how many leases a proxy needs.
 	case c.now.Mono < c.discoveryEnd(m) && m.expectedSentinels() == 0, l.of != m && c.now.Mono < l.until:
-		return "young"
+		return refusal.LeaseYoung
 	// Nor who knows fewer than an election takes: it has forgotten them, or they it.
 	case m.voters() < m.options.Quorum, c.doubtsCount(m):
-		return "young"
+		return refusal.LeaseYoung
 	case c.mayBeVotedOut(m):
-		return "vote"
+		return refusal.LeaseVote
 	case c.disk.unsaved, c.disk.sick:
-		return "save"
+		return refusal.LeaseSave
 	case m.currentInstance().sdown:
-		return "down"
+		return refusal.LeaseDown
 	case c.awaitsRestartCheck(m):
-		return "restart"
+		return refusal.LeaseRestart
 	case c.syncWithheld(m) != "":
-		return "sync"
+		return refusal.LeaseSync
 	}
-	return ""
+	return nil
 }
 
 // usesLeases reports whether proxies may be writing to m under leases. A Sentinel that
@@ -325,7 +326,7 @@ func (l *leases) act(c *Core) {
 	if c.now.Mono >= l.end(c) {
 		l.over(c, m)
 	}
-	if none := m == nil || c.whyNoLease(m, l) != ""; none != l.told {
+	if none := m == nil || c.whyNoLease(m, l) != nil; none != l.told {
 		l.told = none
 		if !none || len(l.holders) > 0 { // else nobody has one that is not renewed
 			c.emitNow(Tell{Channel: leaseBell, Payload: l.name})

@@ -9,6 +9,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/internal/refusal"
 )
 
 // Maintenance suspends automatic failover of a master: this Sentinel starts none and
@@ -26,12 +27,8 @@ const maxMaintenance = 24 * time.Hour
 func (c *Core) inMaintenance(m *master) bool { return c.now.Mono < m.maintained }
 
 // maintenanceLeft says how long maintenance lasts, and whether peers can defeat it.
-func (c *Core) maintenanceLeft(m *master) string {
-	text := "in maintenance for another " + strconv.FormatInt(int64((m.maintained-c.now.Mono)/time.Second), 10) + " s"
-	if !c.maintenanceEffective(m) {
-		text += " (not effective: " + itoa(c.outsideMaintenance(m)) + " of " + itoa(m.voters()) + " Sentinels have not acknowledged it and can fail over)"
-	}
-	return text
+func (c *Core) maintenanceLeft(m *master) refusal.Maintenance {
+	return refusal.Maintenance{Left: m.maintained - c.now.Mono, IsEffective: c.maintenanceEffective(m), Outside: c.outsideMaintenance(m), Voters: m.voters()}
 }
 
 // maintenanceEffective reports whether maintenance prevents every automatic failover of m.

@@ -1,12 +1,13 @@
 package sentinel
 
 import (
-	"gosentinel/conf"
 	"strings"
 	"time"
 
+	"gosentinel/conf"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/internal/refusal"
 )
 
 // A Sentinel that starts with an empty file, or was made to forget its peers,
@@ -148,7 +149,7 @@ func (c *Core) discover(m *master) {
 	if !c.discovering(m) {
 		return
 	}
-	if _, why := c.census(m); why != "" {
+	if _, why := c.census(m); why != nil {
 		m.closedAt = never
 	} else if m.closedAt == never {
 		m.closedAt = c.now.Mono
@@ -156,21 +157,21 @@ func (c *Core) discover(m *master) {
 }
 
 // census counts the Sentinels of m, those that we know and those that only our
-// peers know, and says why discovery is not closed; "" if it is.
+// peers know, and says why discovery is not closed; nil if it is.
 //
 // Rule: E-18.
-func (c *Core) census(m *master) (all int, why string) {
+func (c *Core) census(m *master) (all int, why refusal.Reason) {
 	known := len(m.peers) + 1
 	switch {
 	case known == 1:
-		return 1, "no other Sentinel is known"
+		return 1, refusal.NoPeers
 	case known > maxListed:
-		return known, "too many Sentinels are known to compare peer lists"
+		return known, refusal.TooManyPeers
 	}
 	ids := make(map[string]bool, known)
 	for _, p := range m.peers {
 		if !p.toldList() {
-			return known, shortID(p.runID) + " is not connected or has not reported its peers"
+			return known, refusal.NoPeerList{Peer: shortID(p.runID)}
 		}
 		ids[p.runID] = true
 	}
@@ -179,7 +180,7 @@ func (c *Core) census(m *master) (all int, why string) {
 			// Who is down there may be just the one that RESET was to forget, so it keeps nobody
 			// waiting (E-18).
 			if !n.down && !ids[n.runID] {
-				return known, shortID(p.runID) + " knows " + shortID(n.runID) + ", which this Sentinel has not discovered"
+				return known, refusal.UndiscoveredPeer{Peer: shortID(p.runID), Reported: shortID(n.runID)}
 			}
 		}
 	}
@@ -191,15 +192,15 @@ func (c *Core) census(m *master) (all int, why string) {
 	all = len(ids) + 1
 	// But it counts: the few that are left must be enough of all that there may be.
 	if known < quorum.Need(all, m.options.Quorum) {
-		return all, itoa(known) + " of " + itoa(all) + " reported Sentinels known, too few for a failover"
+		return all, refusal.TooFewKnown{Known: known, Reported: all}
 	}
-	return all, ""
+	return all, nil
 }
 
 // stillOpen is why discovery is not closed, to be read after a noun.
 func (c *Core) stillOpen(m *master) string {
-	if _, why := c.census(m); why != "" {
-		return ": " + why
+	if _, why := c.census(m); why != nil {
+		return ": " + why.String()
 	}
 	return ""
 }

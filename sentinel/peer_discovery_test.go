@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/internal/refusal"
 )
 
 // peerList is a reply to SENTINEL SENTINELS that names these; a trailing ! says
@@ -78,7 +79,7 @@ func TestDiscoveryIsClosedWhenAllHaveToldWhomTheyKnow(t *testing.T) {
 				r.meet(i, list)
 			}
 			_, why := r.c.census(m)
-			require.Equal(t, tc.why, why)
+			require.Equal(t, tc.why, refusal.Text(why))
 			want := m.discoverySince + 3*r.c.params.publishPeriod
 			if tc.why == "" {
 				want = m.closedAt + discoveryRest

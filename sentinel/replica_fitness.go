@@ -15,8 +15,6 @@ import (
 // second, and can wait 10 s for its server in between.
 const filesReportTTL = 15 * time.Second
 
-const textOutdatedFiles = "its append-only file lacks its data until a rewrite ends"
-
 // currency says whether r has followed its master until that failed.
 //
 // Rule: CL-47.

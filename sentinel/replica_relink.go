@@ -136,7 +136,7 @@ func (c *Core) leavesRelinkToPeer(m *master, r *replica) bool {
 }
 
 func (c *Core) relinkReply(i *instance, v resp.Value) {
-	refused := refusal(v)
+	refused := roleChangeError(v)
 	if refused != "" {
 		c.note(i, "refused the commands that repair a replication link", refused)
 	}

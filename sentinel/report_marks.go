@@ -8,6 +8,7 @@ import (
 
 	"gosentinel/internal/base/plural"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
 )
 
@@ -194,7 +195,7 @@ func (c *Core) reportHold(m *master) {
 		x.holdFrom = c.now.Mono
 		why := "waiting for the cluster to recover or elect a replica" // its exact reason changes from moment to moment
 		if m.shard == nil || c.inMaintenance(m) || c.now.Mono >= c.clusterHold(m) {
-			why = c.heldBy(m)
+			why = refusal.Text(c.heldBy(m))
 		}
 		c.mark(m, "held", us, "failover on hold: %s", why)
 	}

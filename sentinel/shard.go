@@ -381,7 +381,7 @@ func (c *Core) noteStrangers(rc *redisCluster) {
 // Rule: CL-30.
 func (c *Core) decide(m *master) cluster.Decision {
 	if c.inMaintenance(m) {
-		return cluster.Decision{Act: cluster.Wait, Row: 1, Until: m.maintained, Because: c.maintenanceLeft(m)}
+		return cluster.Decision{Act: cluster.Wait, Row: 1, Until: m.maintained, Because: c.maintenanceLeft(m).String()}
 	}
 	return c.decideShard(m)
 }

@@ -180,7 +180,7 @@ func (c *Core) lowerRunIDs(m *master) (n int) {
 }
 
 func (c *Core) resyncReply(i *instance, v resp.Value) {
-	refused := refusal(v)
+	refused := roleChangeError(v)
 	if refused != "" {
 		c.note(i, "refused the commands for a full sync", refused)
 		return

@@ -14,6 +14,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/internal/wire/syntax"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
 )
 
@@ -173,8 +174,8 @@ func (c *Core) syncBlocked(m *master, servers []syncrep.Server) blockage {
 		if b := c.syncFailoverBlocked(m); b.cause != "" && !promoting {
 			return blockage{cause: "the master is down, and the failover is blocked: " + b.cause, alternative: b.alternative}
 		}
-		if why := c.heldBy(m); why != "" {
-			return blockage{cause: "the master is down, and the failover is on hold: " + why}
+		if why := c.heldBy(m); why != nil {
+			return blockage{cause: "the master is down, and the failover is on hold: " + why.String()}
 		}
 		return blockage{cause: "the master is down"}
 	}
@@ -307,7 +308,7 @@ func (c *Core) logSyncStatus(m *master) {
 		text = ""
 	case sync.State == status.SyncActive:
 		level, text = LevelNotice, fmt.Sprintf("active with sync-replicas %d", sync.Replicas)
-	case m.sdown && c.heldBy(m) != "":
+	case m.sdown && c.heldBy(m) != nil:
 		text = "blocked: the master is down, and the failover is on hold" // the reason counts down
 	}
 	if text == s.logged {
@@ -323,15 +324,15 @@ func (c *Core) logSyncStatus(m *master) {
 // which the lease is granted, and the reason if there is none.
 //
 // Rule: SY-3, SY-7.
-func (c *Core) syncLeaseFields(m *master, why string) []resp.Value {
+func (c *Core) syncLeaseFields(m *master, why refusal.Reason) []resp.Value {
 	record, reason := "", ""
 	if m.synchronous() && m.hasCurrentRecord() {
 		record = m.options.SyncRecord
 	}
 	switch {
-	case why == "sync":
+	case why == refusal.LeaseSync:
 		reason = c.syncWithheld(m)
-	case why != "" && m.synchronous() && m.sdown: // also after a vote in an election that promoted no server
+	case why != nil && m.synchronous() && m.sdown: // also after a vote in an election that promoted no server
 		reason = c.syncBlocked(m, c.syncServers(m, never)).String()
 	}
 	return []resp.Value{resp.Str(record), resp.Str(reason)}
