@@ -151,7 +151,7 @@ type (
 	}
 	// Hangup closes a connection, after delivering what was sent on it
 	// already, unless it is abortive; nothing is heard of that link any more. While the disk is sick
-	// it waits for none of that which has to wait for a write (see Outbox).
+	// it waits for none of that which has to wait for a write (see package outbox).
 	Hangup struct{ Link LinkID }
 	// Send, handed out as a pointer, queues commands on a link, pipelined as they stand (renames, MULTI,
 	// EXEC included). Answer is the last reply. Tag 0 wants no answer; the

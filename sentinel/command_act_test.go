@@ -227,19 +227,10 @@ func TestFlushConfig(t *testing.T) {
 
 // Rule: C-89, R-8.
 func TestAFailedSaveIsTheReply(t *testing.T) {
-	var box Outbox
 	r := newRig(t, watched("mm", "10.0.0.1", 6379, 2))
-	for _, a := range box.Push(r.do("sentinel", "set", "mm", "quorum", "5")) {
-		_, isReply := a.(Respond)
-		require.False(t, isReply, "the reply waits for the write")
-	}
+	require.Equal(t, []string{"persist", "# +set master mm 10.0.0.1 6379 quorum 5 *", "reply +OK or " + notSaved + " *"}, told(r.do("sentinel", "set", "mm", "quorum", "5")))
 	_, seq := r.c.Durable()
-	var lines []string
-	for _, a := range box.Release(seq, false) {
-		lines = append(lines, told([]Effect{{Action: a}})...)
-	}
-	require.Equal(t, "# +set master mm 10.0.0.1 6379 quorum 5", lines[0])
-	require.Equal(t, "reply "+notSaved+" or "+notSaved, lines[1])
+	r.step(Persisted{Seq: seq, Reason: "No space left on device"})
 	require.Equal(t, 5, r.c.byName["mm"].options.Quorum, "the change stays in memory")
 }
 

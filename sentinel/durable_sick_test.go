@@ -70,18 +70,6 @@ func TestStallIsNoSickDisk(t *testing.T) {
 //
 // Rule: E-40.
 func TestHangupDoesNotWaitForASickDisk(t *testing.T) {
-	send := func(link LinkID, word string) *Send { return &Send{Link: link, Cmds: [][]string{{word}}} }
-	var box Outbox
-	require.Empty(t, box.Push([]Effect{
-		{1, send(1, "a")}, {1, send(2, "b")}, {1, Hangup{1}}, {1, send(3, "c")},
-	}), "a hangup follows what was sent before it")
-	require.Equal(t, []Action{Hangup{1}, DiskSick{On: true}}, box.Push([]Effect{{0, DiskSick{On: true}}}))
-	require.Equal(t, []Action{Hangup{3}}, box.Push([]Effect{{0, Hangup{3}}}))
-	require.Equal(t, 1, box.Len())
-	box.Push([]Effect{{0, DiskSick{}}})
-	require.Equal(t, []Action{send(2, "b")}, box.Release(1, true))
-	require.Equal(t, []Action{Hangup{2}}, box.Push([]Effect{{1, Hangup{2}}}))
-
 	r := newRig(t, around(watched("mm", "10.0.0.1", 6379, 2), 1, 1))
 	m := r.c.masters[0]
 	r.hear(helloOf(0, 5, "10.0.0.1,6379", 0))
@@ -107,26 +95,6 @@ func TestHangupDoesNotWaitForASickDisk(t *testing.T) {
 	r.wait(2 * time.Second)
 	held, now = renew()
 	require.Equal(t, [2]int{0, 2}, [2]int{held, now})
-}
-
-// What is said of an older configuration of ours, never told before, is not told
-// behind the address that a peer announces: clients would go back.
-//
-// Rule: E-40, B-730.
-func TestOwnSwitchIsNotToldBehindANewerOne(t *testing.T) {
-	event := func(name, master, to string) Emit {
-		return Emit{Event{Name: name, Master: master, Instance: to}}
-	}
-	var box Outbox
-	box.Push([]Effect{
-		{1, Show{Master: "m", Host: "b"}}, {1, Show{Master: "n", Host: "b"}},
-		{1, event("+switch-master", "m", "b:1")}, {1, event("+switch-master", "mm", "b:1")}, {1, event("+failover-end", "m", "b:1")},
-	})
-	box.Push([]Effect{{0, event("+switch-master", "m", "c:1")}, {0, Show{Master: "m", Host: "c"}}})
-	require.Equal(t, []Action{
-		Show{Master: "n", Host: "b"}, event("+switch-master", "mm", "b:1"), event("+failover-end", "m", "b:1"),
-	}, box.Release(1, true))
-	require.Empty(t, box.secret)
 }
 
 // An observer tells clients of a new master before its own write returns: the

@@ -14,6 +14,7 @@ import (
 	"gosentinel/internal/sys/safefile"
 	"gosentinel/internal/wire/command"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/outbox"
 	"gosentinel/sentinel/status"
 )
 
@@ -145,7 +146,7 @@ type node struct {
 	alive         func()      // called at each turn
 
 	// What only the loop touches, but for what Look reads.
-	outbox sentinel.Outbox
+	outbox outbox.Outbox
 	dirt   dirt
 	ring   crashRing
 
