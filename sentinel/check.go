@@ -29,15 +29,15 @@ func (c *Core) Check() {
 	if c.stale != nil {
 		invariant.That(false, "S2.8", "%s is still due after its step", nodeText(c.stale))
 	}
-	n := len(c.deadlines.slots)
+	n := c.deadlines.Len()
 	for k := range min(n, checkedAtOnce) {
-		s := &c.deadlines.slots[(k+int(c.visits))%n]
-		if l, is := s.n.(*link); is {
+		filed, filedAt := c.deadlines.At((k + int(c.visits)) % n)
+		if l, is := filed.(*link); is {
 			l.checkDowns()
 		}
 		// Texts are made only where something is wrong: this runs after each step.
-		if due := c.exactDue(s.n); s.due > due && s.due > due+c.alignmentSlack(s.n) {
-			invariant.That(false, "S2.8", "%s is scheduled for %v but due at %v", nodeText(s.n), s.due, due)
+		if due := c.exactDue(filed); filedAt > due && filedAt > due+c.alignmentSlack(filed) {
+			invariant.That(false, "S2.8", "%s is scheduled for %v but due at %v", nodeText(filed), filedAt, due)
 		}
 	}
 }

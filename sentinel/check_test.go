@@ -20,7 +20,7 @@ func TestANodeFiledTooLateIsFound(t *testing.T) {
 	require.NotPanics(t, r.c.Check)
 
 	l := r.c.masters[0].link
-	r.c.deadlines.set(l, l.due(r.c)+time.Millisecond)
+	r.c.deadlines.Set(l, &l.position, l.due(r.c)+time.Millisecond)
 	defer func() {
 		v, ok := recover().(invariant.Violation)
 		require.True(t, ok, "a violation")

@@ -150,7 +150,7 @@ func TestRemove(t *testing.T) {
 	require.Empty(t, r.c.conns)
 	require.Empty(t, r.c.peerLink)
 	require.Nil(t, r.c.byAddr.find(m.addr))
-	require.Len(t, r.c.deadlines.slots, 1, "only the script queue is left")
+	require.Equal(t, 1, r.c.deadlines.Len(), "only the script queue is left")
 }
 
 // Rule: K-2.4, B-104, B-1002.
@@ -168,7 +168,7 @@ func TestReset(t *testing.T) {
 	m.role = replication.Replica
 	m.failover.state, m.failover.promoted = stateWaitPromotion, m.replicas[0]
 	m.failover.stateSince, m.failover.startedAt, m.failover.sentAt = r.now.Mono, r.now.Mono, r.now.Mono
-	r.c.deadlines.set(&m.node, m.node.due(r.c))
+	r.c.deadlines.Set(&m.node, &m.node.position, m.node.due(r.c))
 
 	require.Equal(t, []string{"reply :0"}, told(r.do("sentinel", "reset", "M*")))
 	got := told(r.do("sentinel", "reset", "m?"))

@@ -7,6 +7,7 @@ import (
 	"gosentinel/internal/base/invariant"
 	"gosentinel/internal/base/rng"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/internal/deadlines"
 	"gosentinel/sentinel/status"
 )
 
@@ -58,7 +59,7 @@ type Core struct {
 	linked     int           // connections that there should be
 	unseenTold time.Duration // when it was last said that one cannot be tried; never
 
-	deadlines deadlines
+	deadlines deadlines.Heap[node]
 	work      []node
 	stale     node   // has acted in vain, see Check; nil = none
 	phases    uint64 // that were drawn
@@ -261,7 +262,7 @@ func (c *Core) Step(now Stamp, in Input) []Effect {
 // NextDeadline is the Mono time by which Tick is due, at most 100 ms after the
 // last Tick (TILT is defined by late ticks). O(1).
 func (c *Core) NextDeadline() time.Duration {
-	return min(c.lastTick+tickEvery, c.deadlines.head(), c.diskDue())
+	return min(c.lastTick+tickEvery, c.deadlines.Next(), c.diskDue())
 }
 
 // Connections is how many connections there should be to all instances and
@@ -285,10 +286,8 @@ const staleWait = time.Millisecond
 // none is left, and files their next deadlines.
 func (c *Core) runDueNodes() {
 	// Taken out first: a node that is due and was touched acts once.
-	for c.deadlines.head() <= c.now.Mono {
-		n := c.deadlines.first()
-		c.deadlines.remove(n)
-		c.touch(n)
+	for c.deadlines.Next() <= c.now.Mono {
+		c.touch(c.deadlines.Pop())
 	}
 	c.acting = true
 	// The list grows while it is walked: what a node does may concern others.
@@ -312,7 +311,7 @@ func (c *Core) runDueNodes() {
 					c.stale = n
 				}
 			}
-			c.deadlines.set(n, due)
+			c.deadlines.Set(n, &n.entry().position, due)
 		}
 	}
 	clear(c.work)
@@ -326,7 +325,7 @@ func (c *Core) runDueNodes() {
 // drop takes a node out for good.
 func (c *Core) drop(n node) {
 	n.entry().gone = true
-	c.deadlines.remove(n)
+	c.deadlines.Remove(&n.entry().position)
 }
 
 // emit appends an effect that waits for all that is dirty so far.
