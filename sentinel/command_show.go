@@ -310,7 +310,7 @@ func (c *Core) showMyID(in Request) {
 	c.emitNow(Respond{ID: in.ID, Value: resp.Str(c.myID)})
 }
 
-func (c *Core) pendingScripts(in Request) { c.reply(in.ID, c.scripts.pending(c.now.Mono)) }
+func (c *Core) pendingScripts(in Request) { c.reply(in.ID, c.scripts.Pending(c.now.Mono)) }
 
 func (c *Core) showRole(in Request) { c.reply(in.ID, c.roleReply()) }
 
@@ -349,8 +349,8 @@ func (c *Core) infoSection(b []byte, now time.Duration) []byte {
 	line("sentinel_tilt:", tilt)
 	line("sentinel_tilt_since_seconds:", since)
 	line("sentinel_total_tilt:", int64(c.tilts))
-	line("sentinel_running_scripts:", int64(c.scripts.running))
-	line("sentinel_scripts_queue_length:", int64(len(c.scripts.queue)))
+	line("sentinel_running_scripts:", int64(c.scripts.Running()))
+	line("sentinel_scripts_queue_length:", int64(len(c.scripts.Jobs())))
 	line("sentinel_simulate_failure_flags:", int64(c.simulate))
 	if c.saveError != "" {
 		b = append(append(append(b, "gosentinel_save_error:"...), c.saveError...), '\r', '\n')

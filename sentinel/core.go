@@ -100,7 +100,7 @@ type Core struct {
 	leases     map[string]*leases // by name of their master (P-27)
 	bootLeases time.Duration      // when those of a former life are over; never = there were none (P-25)
 
-	scripts      scripts
+	scripts      scriptNode
 	monitors     []*pendingMonitor
 	preparations []*preparation
 	pendingSets  []*pendingSet

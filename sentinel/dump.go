@@ -32,9 +32,9 @@ func (c *Core) Dump(w io.Writer) error {
 	for _, p := range c.monitors {
 		d.line(1, "monitor %q %q:%d quorum=%d until=%s", p.name, p.host, p.port, p.quorum, at(p.until))
 	}
-	for i, j := range c.scripts.queue {
+	for i, j := range c.scripts.Jobs() {
 		d.line(1, "script %d job=%d running=%t pid=%d starts=%d since=%s next=%s %q",
-			i, j.id, j.running, j.pid, j.starts, at(j.since), at(j.next), j.argv)
+			i, j.ID, j.Running, j.PID, j.Attempts, at(j.Since), at(j.StartAt), j.Argv)
 	}
 	for _, name := range sortedKeys(c.names.known) {
 		n := c.names.known[name]

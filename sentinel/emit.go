@@ -7,6 +7,7 @@ import (
 
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/scripts"
 )
 
 // maxPayload is how many bytes of an event's payload are told: the original's
@@ -129,7 +130,8 @@ func (c *Core) toldLast(m *master) (last endpointText, secret bool) {
 // Rule: B-921.
 func (c *Core) runReconfigScript(m *master, role string, from, to endpointText) {
 	if m.options.ClientReconfigScript != "" {
-		c.runScript(scriptSwitch, m.options.ClientReconfigScript, m.name, role, "start", from.host, itoa(from.port), to.host, itoa(to.port))
+		argv := []string{m.options.ClientReconfigScript, m.name, role, "start", from.host, itoa(from.port), to.host, itoa(to.port)}
+		c.queueScript(scripts.Job{Rank: scripts.MasterSwitch, Argv: argv, StartAt: c.now.Mono})
 	}
 }
 

@@ -1,5 +1,7 @@
 package sentinel
 
+import "gosentinel/sentinel/internal/scripts"
+
 // Level is the importance of an event or log line, as `loglevel` names it.
 type Level uint8
 
@@ -142,7 +144,7 @@ var events = [eventTypes]struct {
 	name  string
 	level Level // LevelDebug: for the log only
 	gate  gate
-	rank  scriptRank // of its notification script
+	rank  scripts.Rank // of its notification script
 }{
 	eventMonitor:                       {name: "+monitor", level: LevelWarning},
 	eventMonitorEnd:                    {name: "-monitor", level: LevelWarning},
@@ -163,29 +165,29 @@ var events = [eventTypes]struct {
 	eventNewEpoch:                      {name: "+new-epoch", level: LevelWarning},
 	eventNewEpochHeard:                 {name: "+new-epoch", level: LevelWarning, gate: gateOpen},
 	eventVoteForLeader:                 {name: "+vote-for-leader", level: LevelWarning},
-	eventTryFailover:                   {name: "+try-failover", level: LevelWarning, rank: scriptStep},
-	eventElectedLeader:                 {name: "+elected-leader", level: LevelWarning, rank: scriptStep},
-	eventFailoverStateSelectSlave:      {name: "+failover-state-select-slave", level: LevelWarning, rank: scriptStep},
-	eventSelectedSlave:                 {name: "+selected-slave", level: LevelWarning, rank: scriptStep},
+	eventTryFailover:                   {name: "+try-failover", level: LevelWarning, rank: scripts.FailoverStep},
+	eventElectedLeader:                 {name: "+elected-leader", level: LevelWarning, rank: scripts.FailoverStep},
+	eventFailoverStateSelectSlave:      {name: "+failover-state-select-slave", level: LevelWarning, rank: scripts.FailoverStep},
+	eventSelectedSlave:                 {name: "+selected-slave", level: LevelWarning, rank: scripts.FailoverStep},
 	eventFailoverStateSendSlaveofNoone: {name: "+failover-state-send-slaveof-noone", level: LevelNotice},
 	eventFailoverStateWaitPromotion:    {name: "+failover-state-wait-promotion", level: LevelNotice},
-	eventPromotedSlave:                 {name: "+promoted-slave", level: LevelWarning, rank: scriptStep},
-	eventFailoverStateReconfSlaves:     {name: "+failover-state-reconf-slaves", level: LevelWarning, rank: scriptStep},
+	eventPromotedSlave:                 {name: "+promoted-slave", level: LevelWarning, rank: scripts.FailoverStep},
+	eventFailoverStateReconfSlaves:     {name: "+failover-state-reconf-slaves", level: LevelWarning, rank: scripts.FailoverStep},
 	eventSlaveReconfSent:               {name: "+slave-reconf-sent", level: LevelNotice},
 	eventSlaveReconfInprog:             {name: "+slave-reconf-inprog", level: LevelNotice},
 	eventSlaveReconfDone:               {name: "+slave-reconf-done", level: LevelNotice},
 	eventSlaveReconfSentTimeout:        {name: "-slave-reconf-sent-timeout", level: LevelNotice},
-	eventFailoverEndForTimeout:         {name: "+failover-end-for-timeout", level: LevelWarning, rank: scriptStep},
+	eventFailoverEndForTimeout:         {name: "+failover-end-for-timeout", level: LevelWarning, rank: scripts.FailoverStep},
 	eventSlaveReconfSentBe:             {name: "+slave-reconf-sent-be", level: LevelNotice},
-	eventFailoverEnd:                   {name: "+failover-end", level: LevelWarning, rank: scriptStep},
-	eventSwitchMaster:                  {name: "+switch-master", level: LevelWarning, rank: scriptSwitch},
-	eventSwitchMasterHeard:             {name: "+switch-master", level: LevelWarning, gate: gateOpen, rank: scriptSwitch},
+	eventFailoverEnd:                   {name: "+failover-end", level: LevelWarning, rank: scripts.FailoverStep},
+	eventSwitchMaster:                  {name: "+switch-master", level: LevelWarning, rank: scripts.MasterSwitch},
+	eventSwitchMasterHeard:             {name: "+switch-master", level: LevelWarning, gate: gateOpen, rank: scripts.MasterSwitch},
 	eventConfigUpdateFrom:              {name: "+config-update-from", level: LevelWarning, gate: gateOpen},
 	eventConvertToSlave:                {name: "+convert-to-slave", level: LevelNotice},
 	eventFixSlaveConfig:                {name: "+fix-slave-config", level: LevelNotice},
-	eventFailoverAbortNotElected:       {name: "-failover-abort-not-elected", level: LevelWarning, rank: scriptStep},
-	eventFailoverAbortNoGoodSlave:      {name: "-failover-abort-no-good-slave", level: LevelWarning, rank: scriptStep},
-	eventFailoverAbortSlaveTimeout:     {name: "-failover-abort-slave-timeout", level: LevelWarning, rank: scriptStep},
+	eventFailoverAbortNotElected:       {name: "-failover-abort-not-elected", level: LevelWarning, rank: scripts.FailoverStep},
+	eventFailoverAbortNoGoodSlave:      {name: "-failover-abort-no-good-slave", level: LevelWarning, rank: scripts.FailoverStep},
+	eventFailoverAbortSlaveTimeout:     {name: "-failover-abort-slave-timeout", level: LevelWarning, rank: scripts.FailoverStep},
 	eventTilt:                          {name: "+tilt", level: LevelWarning, gate: gateOpen},
 	eventTiltEnd:                       {name: "-tilt", level: LevelWarning, gate: gateOpen},
 	eventScriptError:                   {name: "-script-error", level: LevelWarning},

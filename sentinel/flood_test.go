@@ -10,6 +10,7 @@ import (
 
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/internal/scripts"
 )
 
 // flood sends n hellos within a millisecond each and counts what follows.
@@ -119,37 +120,37 @@ func TestNoiseDropsNoScriptOfAFailover(t *testing.T) {
 		}
 		r.step(Tick{})
 	}
-	noise(maxScripts + 10)
-	require.Len(t, r.c.scripts.queue, maxScripts)
-	require.Equal(t, "26", r.c.scripts.queue[maxRunningScripts].argv[2], "the oldest that do not run are gone")
+	noise(scripts.MaxQueued + 10)
+	require.Len(t, r.c.scripts.Jobs(), scripts.MaxQueued)
+	require.Equal(t, "26", r.c.scripts.Jobs()[scripts.MaxRunning].Argv[2], "the oldest that do not run are gone")
 	r.c.event(eventTryFailover, &m.instance, "")
 	r.c.event(eventPromotedSlave, &m.instance, "")
 	r.c.runReconfigScript(m, "leader", endpointText{"10.0.0.1", 6379}, endpointText{"10.0.0.2", 7000})
 	r.c.saySwitch(m, endpointText{"10.0.0.1", 6379}, endpointText{"10.0.0.2", 7000})
-	noise(10 * maxScripts)
+	noise(10 * scripts.MaxQueued)
 	waiting := func() (words []string) {
-		for _, j := range r.c.scripts.queue {
-			if !j.running && j.rank > scriptSeen {
-				words = append(words, j.argv[1])
+		for _, j := range r.c.scripts.Jobs() {
+			if !j.Running && j.Rank > scripts.Observation {
+				words = append(words, j.Argv[1])
 			}
 		}
 		return words
 	}
 	require.Equal(t, []string{"+try-failover", "+promoted-slave", "mm", "+switch-master"}, waiting())
-	for range 2 * maxScripts {
+	for range 2 * scripts.MaxQueued {
 		r.c.event(eventTryFailover, &m.instance, "")
 	}
 	noise(10)
-	require.Len(t, r.c.scripts.queue, maxScripts)
+	require.Len(t, r.c.scripts.Jobs(), scripts.MaxQueued)
 	require.Equal(t, []string{"mm", "+switch-master"}, waiting()[:2])
-	last := r.c.scripts.queue[maxScripts-1]
-	require.Equal(t, "+try-failover", last.argv[1], "there is no room for noise")
-	for range 2 * maxScripts {
+	last := r.c.scripts.Jobs()[scripts.MaxQueued-1]
+	require.Equal(t, "+try-failover", last.Argv[1], "there is no room for noise")
+	for range 2 * scripts.MaxQueued {
 		r.c.saySwitch(m, endpointText{"10.0.0.1", 6379}, endpointText{"10.0.0.2", 7000})
 	}
-	require.Len(t, r.c.scripts.queue, maxScripts)
-	for _, j := range r.c.scripts.queue[maxRunningScripts:] {
-		require.Equal(t, "+switch-master", j.argv[1])
+	require.Len(t, r.c.scripts.Jobs(), scripts.MaxQueued)
+	for _, j := range r.c.scripts.Jobs()[scripts.MaxRunning:] {
+		require.Equal(t, "+switch-master", j.Argv[1])
 	}
 }
 

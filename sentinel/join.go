@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/scripts"
 )
 
 // This file keeps a new host of a supervised group from looking like a failover. Its Sentinel starts
@@ -53,7 +54,7 @@ func (c *Core) isJoining(m *master) bool { return m.addrIsSeed && c.expectsSuper
 
 // notify queues the notification script for a warning.
 func (c *Core) notify(t eventType, e *Event, m *master) {
-	job := &scriptJob{rank: events[t].rank, argv: []string{m.options.NotificationScript, e.Name, e.Payload}, next: c.now.Mono}
+	job := scripts.Job{Rank: events[t].rank, Argv: []string{m.options.NotificationScript, e.Name, e.Payload}, StartAt: c.now.Mono}
 	switch {
 	case !c.expectsSupervisors(m):
 	case t == eventMonitor:
@@ -61,10 +62,10 @@ func (c *Core) notify(t eventType, e *Event, m *master) {
 	case t == eventVoteForLeader && e.Epoch <= uint64(m.configEpoch):
 		return // the election's result has overtaken the request
 	case m.mayBeRoutine(t):
-		job.heldFor = m.name
-		job.next += notificationHold
+		job.HeldFor = m.name
+		job.StartAt += notificationHold
 	default:
-		c.releaseHeldNotifications(m)
+		c.scripts.ReleaseHeld(m.name, c.now.Mono)
 	}
 	c.queueScript(job)
 }
@@ -79,27 +80,14 @@ func (m *master) mayBeRoutine(t eventType) bool {
 	case t == eventNewEpoch, t == eventNewEpochHeard, t == eventVoteForLeader:
 		return true // a voter does not know what the election is for
 	}
-	return events[t].rank == scriptStep && m.changesMembers()
-}
-
-func (j *scriptJob) isHeldFor(m *master) bool {
-	return j.heldFor != "" && j.heldFor == m.name && j.starts == 0
-}
-
-func (c *Core) releaseHeldNotifications(m *master) {
-	for _, j := range c.scripts.queue {
-		if j.isHeldFor(m) {
-			j.heldFor = ""
-			j.next = c.now.Mono
-		}
-	}
+	return events[t].rank == scripts.FailoverStep && m.changesMembers()
 }
 
 // dropHeldNotifications is called when a new configuration has needed no failover.
 func (c *Core) dropHeldNotifications(m *master) {
-	if m.sdown || len(c.scripts.queue) == 0 {
+	if m.sdown || len(c.scripts.Jobs()) == 0 {
 		return
 	}
-	c.scripts.queue = slices.DeleteFunc(c.scripts.queue, func(j *scriptJob) bool { return j.isHeldFor(m) })
+	c.scripts.DropHeld(m.name)
 	c.touch(&c.scripts)
 }

@@ -48,8 +48,8 @@ func TestOnlyAJoiningSentinelLearnsTheMasterQuietly(t *testing.T) {
 			require.Contains(t, r.hear(helloOf(0, 2, "10.0.0.2,6379", 2)), "+switch-master mm 10.0.0.1 6379 10.0.0.2 6379")
 			require.True(t, tc.failover || m.switched.wall == 0, "joining is no switch") // TestMissedSwitchHasNoTime has the other cases
 			require.Equal(t, tc.failover, m.failovers != status.FailoverCounts{})
-			require.Equal(t, tc.failover, len(r.c.scripts.queue) > 0)
-			require.Equal(t, len(r.c.scripts.queue), r.c.scripts.running, "no script is held")
+			require.Equal(t, tc.failover, len(r.c.scripts.Jobs()) > 0)
+			require.Equal(t, len(r.c.scripts.Jobs()), r.c.scripts.Running(), "no script is held")
 			require.Nil(t, m.openReport)
 		})
 	}

@@ -64,8 +64,8 @@ func TestScriptEnds(t *testing.T) {
 				want = append(want, tc.told)
 			}
 			require.Equal(t, want, told(r.step(ScriptDone{Job: job, Code: tc.code, Signal: tc.signal})))
-			require.Equal(t, tc.again, len(r.c.scripts.queue) == 1)
-			require.Zero(t, r.c.scripts.running)
+			require.Equal(t, tc.again, len(r.c.scripts.Jobs()) == 1)
+			require.Zero(t, r.c.scripts.Running())
 			require.Empty(t, told(r.step(ScriptDone{Job: job, Code: 1})), "it has ended already")
 		})
 	}
@@ -75,7 +75,7 @@ func TestScriptEnds(t *testing.T) {
 func TestScriptThatCannotStart(t *testing.T) {
 	r, es := scripted(t, 1)
 	require.Equal(t, []string{"# -script-error /n 0 2"}, told(r.step(ScriptUp{Job: runs(es)[0].Job})))
-	require.Empty(t, r.c.scripts.queue)
+	require.Empty(t, r.c.scripts.Jobs())
 }
 
 // Rule: B-924.
@@ -87,12 +87,12 @@ func TestScriptRetries(t *testing.T) {
 		job := runs(es)[0].Job
 		r.step(ScriptUp{Job: job, PID: 5})
 		lines := told(r.step(ScriptDone{Job: job, Signal: 15}))
-		if len(r.c.scripts.queue) == 0 {
+		if len(r.c.scripts.Jobs()) == 0 {
 			require.Equal(t, "# -script-error /n 15 0", lines[1])
 			break
 		}
 		from := r.now.Mono
-		next := r.c.scripts.queue[0].next
+		next := r.c.scripts.Jobs()[0].StartAt
 		r.now.Mono = next - 1
 		require.Empty(t, runs(r.step(Tick{})))
 		r.now.Mono = next
@@ -120,7 +120,7 @@ func TestScriptTimeout(t *testing.T) {
 	r.advance(time.Second)
 	require.Empty(t, killed(r.step(Tick{})), "once is enough")
 	r.step(ScriptDone{Job: 1, Signal: 9})
-	require.False(t, r.c.scripts.queue[0].running, "it is tried again")
+	require.False(t, r.c.scripts.Jobs()[0].Running, "it is tried again")
 }
 
 func killed(es []Effect) (out []string) {
@@ -147,7 +147,7 @@ func TestScriptQueueIsBounded(t *testing.T) {
 		r.c.say(eventODown, Event{Payload: fmt.Sprint(i)}, m)
 	}
 	require.Empty(t, runs(r.step(Tick{})))
-	require.Len(t, r.c.scripts.queue, 256)
+	require.Len(t, r.c.scripts.Jobs(), 256)
 	require.Contains(t, r.c.infoText(), "sentinel_running_scripts:16\r\nsentinel_scripts_queue_length:256\r\n")
 	r.step(ScriptUp{Job: jobs[3].Job, PID: 1})
 	next := runs(r.step(ScriptDone{Job: jobs[3].Job}))

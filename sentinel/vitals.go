@@ -8,7 +8,7 @@ import "gosentinel/sentinel/status"
 func (c *Core) Vitals() status.Vitals {
 	v := status.Vitals{
 		RunID: c.myID, Epoch: uint64(c.epoch), Masters: len(c.masters), Tilt: c.tilt, SaveError: c.diskProblem(), DiskSick: c.disk.sick,
-		ScriptsRunning: c.scripts.running, ScriptsQueued: len(c.scripts.queue), Simulated: int(c.simulate), Resolve: c.resolveHostnames, Counts: c.counts,
+		ScriptsRunning: c.scripts.Running(), ScriptsQueued: len(c.scripts.Jobs()), Simulated: int(c.simulate), Resolve: c.resolveHostnames, Counts: c.counts,
 	}
 	v.Problems = c.problems(c.processFindings())
 	if len(c.masters) > 0 {
