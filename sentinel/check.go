@@ -75,7 +75,7 @@ func (c *Core) alignmentSlack(n node) time.Duration {
 	if !ok || len(c.conns) < crowded/2 && len(l.users) < 2 {
 		return 0
 	}
-	return c.params.infoPeriod / 20
+	return c.params.InfoPeriod / 20
 }
 
 func nodeText(n node) string {

@@ -43,7 +43,7 @@ func (c *Core) hearOwn(payload []byte) {
 
 // isOurs reports whether we announce ourselves so, or have lately.
 func (c *Core) isOurs(ip, port []byte) bool {
-	if c.now.Mono < c.movedAt+discoveryPeriods*c.params.publishPeriod {
+	if c.now.Mono < c.movedAt+discoveryPeriods*c.params.PublishPeriod {
 		return true // what we said before may be under way
 	}
 	var b [8]byte
@@ -82,7 +82,7 @@ func (c *Core) noteOwnIP(ip string) {
 // Rule: B-932.
 func (c *Core) endClone() {
 	k := &c.clone
-	if !k.lasts || c.now.Mono-k.heardAt <= discoveryPeriods*c.params.publishPeriod {
+	if !k.lasts || c.now.Mono-k.heardAt <= discoveryPeriods*c.params.PublishPeriod {
 		return
 	}
 	k.lasts = false

@@ -20,7 +20,7 @@ func (c *Core) sight(i *instance) cluster.Sight {
 	case i.kind == kindMaster && c.onlyVotes(i.of):
 		return cluster.Up
 	// One refusal is of its process, and holds until the next attempt.
-	case l.cmd.state != connUp && l.refusedAt != never && c.now.Mono-l.refusedAt <= 2*c.params.pingPeriod+tickEvery:
+	case l.cmd.state != connUp && l.refusedAt != never && c.now.Mono-l.refusedAt <= 2*c.params.PingPeriod+tickEvery:
 		return cluster.Dead
 	}
 	return cluster.Silent
@@ -32,7 +32,7 @@ func (c *Core) unproven(i *instance) bool { return !i.sdown && i.link.lastReply 
 
 // doubtful reports whether a node that is not down may be about to be.
 func (c *Core) doubtful(i *instance) bool {
-	return !i.sdown && (!i.connected() || c.unproven(i) || i.link.waits && c.now.Mono-i.link.pendingSince > min(c.params.pingPeriod, i.of.downAfter)/2)
+	return !i.sdown && (!i.connected() || c.unproven(i) || i.link.waits && c.now.Mono-i.link.pendingSince > min(c.params.PingPeriod, i.of.downAfter)/2)
 }
 
 // unreachableOwner returns the replica that the cluster has promoted in place of m, if it stopped

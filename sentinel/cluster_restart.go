@@ -11,7 +11,7 @@ func (c *Core) onlyVotes(m *master) bool { return c.respondsUnfit(m) || c.respon
 // respondsWithDiskError reports whether m is SDOWN because it replies to PING with MISCONF.
 func (c *Core) respondsWithDiskError(m *master) bool {
 	// The error outlasts a second failure. A running server repeats it for the PING of every second.
-	isRecent := c.now.Mono-m.link.errorReplyAt <= 2*c.params.pingPeriod
+	isRecent := c.now.Mono-m.link.errorReplyAt <= 2*c.params.PingPeriod
 	return m.sdown && m.link.rejectsWrites() && m.connected() && isRecent
 }
 

@@ -85,7 +85,7 @@ func (c *Core) monitorCluster(id ReqID, name string, words [][]byte) {
 		c.refuse(id, textDuplicate)
 	default:
 		options := conf.DefaultOptions(int(size))
-		options.DownAfter, options.FailoverTimeout = c.params.defaultDownAfter, c.params.defaultFailoverTimeout
+		options.DownAfter, options.FailoverTimeout = c.params.DefaultDownAfter, c.params.DefaultFailoverTimeout
 		c.change()
 		c.addCluster(name, []conf.Endpoint{{Host: string(words[0]), Port: int(port)}}, options)
 		c.replySaved(id)

@@ -142,7 +142,7 @@ func (c *Core) finishMonitor(p *pendingMonitor, addr replication.Addr) {
 	}
 	addr.Port = p.port
 	options := conf.DefaultOptions(p.quorum)
-	options.DownAfter, options.FailoverTimeout = c.params.defaultDownAfter, c.params.defaultFailoverTimeout
+	options.DownAfter, options.FailoverTimeout = c.params.DefaultDownAfter, c.params.DefaultFailoverTimeout
 	m := c.addMaster(p.name, addr, options, nil)
 	// Before the rest, which all tell of it and wait for its write.
 	c.changeMaster(m)

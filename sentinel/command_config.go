@@ -241,9 +241,9 @@ func (c *Core) reloginPeers() {
 func (c *Core) debug(in Request) {
 	rest := in.Args[2:]
 	if len(rest) == 0 {
-		out := make([]resp.Value, 0, 2*len(paramTable))
-		for _, p := range paramTable {
-			out = append(out, resp.Str(p.name), resp.Str(itoa(int(ms(*p.at(&c.params))))))
+		var out []resp.Value
+		for name, period := range c.params.All() {
+			out = append(out, resp.Str(name), resp.Str(itoa(int(ms(period)))))
 		}
 		c.reply(in.ID, resp.Pairs(out...))
 		return
@@ -251,8 +251,8 @@ func (c *Core) debug(in Request) {
 	defer c.touchEverything()
 	for ; len(rest) > 0; rest = rest[2:] {
 		name := string(rest[0])
-		k := slices.IndexFunc(paramTable[:], func(p param) bool { return equalFold(p.name, name) })
-		if k < 0 || len(rest) < 2 {
+		period := c.params.Find(name)
+		if period == nil || len(rest) < 2 {
 			c.refuse(in.ID, "ERR Unknown option or number of arguments for SENTINEL DEBUG '"+echo(name)+"'")
 			return
 		}
@@ -261,7 +261,7 @@ func (c *Core) debug(in Request) {
 			c.refuse(in.ID, "ERR Invalid argument '"+echo(string(rest[1]))+"' for SENTINEL DEBUG '"+echo(name)+"'")
 			return
 		}
-		*paramTable[k].at(&c.params) = time.Duration(n) * time.Millisecond
+		*period = time.Duration(n) * time.Millisecond
 	}
 	c.reply(in.ID, resp.OK)
 }

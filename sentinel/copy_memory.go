@@ -322,7 +322,7 @@ func (c *Core) noteInterruption(r *replica) {
 		c.askAnew(&r.of.instance)
 	}
 	if !r.connected() {
-		r.interruptedAt = min(r.interruptedAt, c.now.Mono, r.link.wellAt+c.params.pingPeriod)
+		r.interruptedAt = min(r.interruptedAt, c.now.Mono, r.link.wellAt+c.params.PingPeriod)
 	}
 }
 

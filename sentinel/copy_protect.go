@@ -73,7 +73,7 @@ func (c *Core) mayDetach(i *instance) bool {
 	if !c.mayDemote(i) {
 		return false
 	}
-	heardHellos := c.now.Mono >= i.link.cmd.upAt+2*c.params.publishPeriod
+	heardHellos := c.now.Mono >= i.link.cmd.upAt+2*c.params.PublishPeriod
 	if heardHellos {
 		return true
 	}

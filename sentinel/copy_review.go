@@ -34,7 +34,7 @@ func (c *Core) reviewCopies(m *master) {
 	}
 	d := c.automaticDecision(m)
 	c.recordLoss(m, d)
-	m.noteOutdatedReplicas(d, c.params.publishPeriod)
+	m.noteOutdatedReplicas(d, c.params.PublishPeriod)
 	if d.Accept {
 		c.acceptRestart(m)
 	}

@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/base/rng"
 	"gosentinel/quorum"
 	"gosentinel/sentinel/internal/deadlines"
+	"gosentinel/sentinel/internal/periods"
 	"gosentinel/sentinel/status"
 )
 
@@ -40,7 +41,7 @@ type Core struct {
 	auth              helloAuth
 	peerUser          string
 	peerPass          conf.Secret
-	params            params
+	params            periods.Periods
 
 	masters []*master // in the order they were added
 	byName  map[string]*master
@@ -127,7 +128,7 @@ func New(now Stamp, boot conf.State, seed uint64) (*Core, error) {
 		announcePort:      boot.AnnouncePort,
 		peerUser:          boot.SentinelUser,
 		peerPass:          boot.SentinelPass,
-		params:            defaultParams(),
+		params:            periods.Default(),
 		epoch:             quorum.Epoch(boot.CurrentEpoch),
 		byName:            map[string]*master{},
 		conns:             map[LinkID]*conn{},

@@ -8,7 +8,7 @@ import (
 
 // demotionWait is how long Redis Sentinel leaves an unexpected master alone, so that the hello which
 // announces it can arrive.
-func (c *Core) demotionWait() time.Duration { return 4 * c.params.publishPeriod }
+func (c *Core) demotionWait() time.Duration { return 4 * c.params.PublishPeriod }
 
 // mayDemote reports whether i, which unexpectedly reports the master role, may be demoted or detached.
 // Otherwise it may be the master that the peers have just promoted.

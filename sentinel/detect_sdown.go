@@ -20,7 +20,7 @@ func (c *Core) downTime(i *instance) time.Duration {
 	}
 	// A master that says that it is a replica is no master, however well it answers.
 	if i.role == replication.Replica {
-		at = min(at, i.roleSince+m.downAfter+2*c.params.infoPeriod+1)
+		at = min(at, i.roleSince+m.downAfter+2*c.params.InfoPeriod+1)
 	}
 	if m.rebooted && m.rebootDownAfter > 0 {
 		at = min(at, m.rebootedAt+m.rebootDownAfter+1)

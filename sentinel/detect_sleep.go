@@ -22,7 +22,7 @@ func (c *Core) slept(d time.Duration) {
 		return
 	}
 	c.lateTick = c.now.Mono
-	if d > c.params.tiltTrigger {
+	if d > c.params.TiltTrigger {
 		c.enterTilt(fmt.Sprintf("the host was suspended for %d ms", d.Milliseconds()))
 	} else {
 		c.warnNow(fmt.Sprintf("The host was suspended for %d ms", d.Milliseconds()))
@@ -45,7 +45,7 @@ func (c *Core) checkWallClock(from Stamp, in Input) {
 	if _, told := in.(Slept); told {
 		return // it says how long that was
 	}
-	if jump.Abs() > c.params.tiltTrigger {
+	if jump.Abs() > c.params.TiltTrigger {
 		c.logLine(LevelWarning, fmt.Sprintf("The system clock jumped by %d ms; timeouts use the monotonic clock and are not affected", jump.Milliseconds()))
 	}
 	// A clock that was set back while the machine slept hides how long that was.

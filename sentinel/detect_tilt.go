@@ -23,14 +23,14 @@ func (c *Core) checkStall() {
 	if late > stallMin {
 		c.stalled, c.stalledAt = c.stalled+late, c.now.Mono
 	}
-	if gap > c.params.tiltTrigger {
+	if gap > c.params.TiltTrigger {
 		c.enterTilt(fmt.Sprintf("the event loop was late by %d ms", late.Milliseconds()))
 	}
 	if late > stallMin {
 		// Else the same stall counts once more with each input until the next Tick.
 		c.lastTick = c.now.Mono
 	}
-	if c.tilt && c.now.Mono-c.tiltAt >= c.params.tiltPeriod {
+	if c.tilt && c.now.Mono-c.tiltAt >= c.params.TiltPeriod {
 		c.tilt = false
 		c.counts.TiltTime += c.now.Mono - c.tiltAt
 		c.say(eventTiltEnd, Event{Payload: "#tilt mode exited"}, nil)

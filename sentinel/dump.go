@@ -22,8 +22,8 @@ func (c *Core) Dump(w io.Writer) error {
 	d.line(1, "settings loglevel=%q deny-scripts=%t resolve=%t announce-names=%t announce=%q:%d user=%q pass=%s",
 		c.logLevel, c.denyScripts, c.resolveHostnames, c.announceHostnames, c.announceIP, c.announcePort,
 		c.peerUser, masked(&c.peerPass))
-	for _, p := range paramTable {
-		d.line(1, "period %s %s", p.name, *p.at(&c.params))
+	for name, period := range c.params.All() {
+		d.line(1, "period %s %s", name, period)
 	}
 	d.line(1, "disk seq=%d settled=%d error=%q slow=%t waiting=%d silent=%s floor=%d written=%d since=%s sick=%t", c.seq, c.durableSeq, c.saveError, c.slowDisk, len(c.waiting),
 		at(c.votingSuspended.until), c.votingSuspended.floor, c.disk.told, at(c.disk.began), c.disk.sick)

@@ -148,7 +148,7 @@ func (c *Core) electionFacts(m *master, need electionNeed) quorum.Candidacy {
 		Voters: m.voters(), SlowDisk: c.slowDisk, Slot: c.slot(m), PeersAudible: never, PeersBusy: m.peersBusy(),
 	}
 	if m.hasOriginal() {
-		facts.RedisSentinelLead = 2 * c.params.askPeriod
+		facts.RedisSentinelLead = 2 * c.params.AskPeriod
 	}
 	for p := range c.better(m) {
 		facts.Rank++

@@ -143,7 +143,7 @@ func (e explainer) ping() []status.Reason {
 	}
 	if m.role == replication.Replica && m.syncDownTime() == farAway && !m.copies.unfit && !m.seed.isReplaced {
 		r.Sub = append(r.Sub, status.Reason{Code: "reports_slave", OK: status.Bad, Rule: "B-311", Text: fmt.Sprintf("it has reported role:slave for %s; after %s that counts as down",
-			status.Lasting(c.now.Mono-m.roleSince), status.Lasting(m.downAfter+2*c.params.infoPeriod))})
+			status.Lasting(c.now.Mono-m.roleSince), status.Lasting(m.downAfter+2*c.params.InfoPeriod))})
 	}
 	if m.rebooted {
 		r.Sub = append(r.Sub, status.Reason{Code: "rebooted", OK: status.Bad, Text: "it restarted " + e.ago(m.rebootedAt) + " and has not replied to PING since", Rule: "B-313"})

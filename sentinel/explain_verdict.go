@@ -22,7 +22,7 @@ func (c *Core) verdict(m *master) (status.Verdict, string) {
 func (c *Core) stateVerdict(m *master) (status.Verdict, string) {
 	switch f := &m.failover; {
 	case c.tilt:
-		return status.VerdictTilt, fmt.Sprintf("TILT for %s of %s: failure detection and failover are suspended", status.Lasting(c.now.Mono-c.tiltAt), status.Lasting(c.params.tiltPeriod))
+		return status.VerdictTilt, fmt.Sprintf("TILT for %s of %s: failure detection and failover are suspended", status.Lasting(c.now.Mono-c.tiltAt), status.Lasting(c.params.TiltPeriod))
 	case m.changesMembers():
 		return status.VerdictVoting, fmt.Sprintf("up; the Sentinels are agreeing on the members of the synchronous group in epoch %d", f.epoch)
 	case f.state >= stateReconfSlaves:

@@ -155,7 +155,7 @@ func (c *Core) decideFailback(m *master, target *replica) (failback.Obstacle, ti
 		IsLimited:         now < c.heldUntil(m) || !c.enoughGood(m),
 		LacksMajority:     c.disk.stuck || c.usable(m) < quorum.Need(m.voters(), m.options.Quorum),
 		HasOtherOpinion: slices.ContainsFunc(m.peers, func(p *peer) bool {
-			isCurrent := p.failbackReportedAt >= max(target.readiness.since, now-3*c.params.publishPeriod)
+			isCurrent := p.failbackReportedAt >= max(target.readiness.since, now-3*c.params.PublishPeriod)
 			agrees := p.failbackTarget == target.runID || p.failbackTarget == targetUnknown
 			return !p.sdown && !p.mute() && !(isCurrent && agrees)
 		}),
@@ -232,7 +232,7 @@ func (c *Core) askPeerAboutFailback(p *peer) {
 	if m.options.FailbackAfter == 0 || !p.connected() || p.link.full() {
 		return
 	}
-	hasJustSwitched := c.now.Mono < m.switched.at+3*c.params.publishPeriod
+	hasJustSwitched := c.now.Mono < m.switched.at+3*c.params.PublishPeriod
 	if hasJustSwitched || c.hasBetterServer(m) {
 		c.sendNow(&p.link.cmd, pending{is: sendFailbackQuery, inst: &p.instance}, []string{"SENTINEL", "MASTER", m.name})
 	}
@@ -283,7 +283,7 @@ func (c *Core) cannotRank(m *master) bool {
 // askMasterPriority repeats its query as often as INFO, which has no priority for a master.
 func (c *Core) askMasterPriority(m *master) {
 	s, cn := &m.failback, &m.link.cmd
-	isCurrent := s.priorityOn == cn.id && c.now.Mono < s.priorityAt+c.params.infoPeriod
+	isCurrent := s.priorityOn == cn.id && c.now.Mono < s.priorityAt+c.params.InfoPeriod
 	if isCurrent || !m.reportedOnThisConnection() || m.link.full() {
 		return
 	}

@@ -28,7 +28,7 @@ func (c *Core) hearDispute(m *master, p *peer) {
 			replication.Join(p.said.addr.Shown(c.announceHostnames), p.said.addr.Port), m.configEpoch))
 		return
 	}
-	if c.now.Mono-p.disputeAt >= c.params.publishPeriod && m.disputed == never {
+	if c.now.Mono-p.disputeAt >= c.params.PublishPeriod && m.disputed == never {
 		m.disputed = c.now.Mono
 		c.touch(&m.node)
 	}

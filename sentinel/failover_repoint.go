@@ -243,7 +243,7 @@ func (c *Core) reconfDue(m *master) time.Duration {
 
 // slotEnd is when r, which was told, has had its time to begin.
 func (c *Core) slotEnd(r *replica) time.Duration {
-	return r.sentAt + c.params.slaveReconfTimeout + 1
+	return r.sentAt + c.params.SlaveReconfTimeout + 1
 }
 
 // slotsDue is when a slot becomes free without an input.

@@ -43,12 +43,12 @@ func (c *Core) seedFacts(m *master) *bestcopy.Seed {
 	if !m.isSeed() {
 		return nil
 	}
-	seed := &bestcopy.Seed{Info: &m.info, HelloPeriod: c.params.publishPeriod}
+	seed := &bestcopy.Seed{Info: &m.info, HelloPeriod: c.params.PublishPeriod}
 	if !m.disconnected() {
 		seed.Listened = c.now.Mono - max(m.confSince, m.link.cmd.triedAt)
 	}
 	for _, claim := range m.seed.claims {
-		if claim.by != "" && c.now.Mono < claim.at+discoveryPeriods*c.params.publishPeriod {
+		if claim.by != "" && c.now.Mono < claim.at+discoveryPeriods*c.params.PublishPeriod {
 			seed.Claimants++
 		}
 	}

@@ -42,7 +42,7 @@ func (c *Core) fixTime(m *master, r *replica) time.Duration {
 		undecided = c.awaitsLeader(m)
 	}
 	if slot && c.confirmed(m) && !paced && !undecided {
-		wait = min(wait, 2*c.params.publishPeriod)
+		wait = min(wait, 2*c.params.PublishPeriod)
 	}
 	return since + wait
 }
@@ -273,7 +273,7 @@ func (c *Core) syncing(m *master) int {
 		switch {
 		case r.sdown || follows && r.info.LinkUp:
 		// Who was told a moment ago has not said yet whom it follows, and takes a place as well.
-		case follows && r.info.Syncing, c.now.Mono-r.demotedAt < demoteAgain, follows && c.now.Mono-told <= c.params.slaveReconfTimeout:
+		case follows && r.info.Syncing, c.now.Mono-r.demotedAt < demoteAgain, follows && c.now.Mono-told <= c.params.SlaveReconfTimeout:
 			n++
 		}
 	}

@@ -112,7 +112,7 @@ func (c *Core) findings(m *master) (found diagnose.List) {
 		}
 	}
 	for _, p := range m.peers {
-		if c.general.HelloAuth == conf.AuthWatch && !p.sdown && p.counts() && c.now.Mono-p.signedAt > 3*c.params.publishPeriod {
+		if c.general.HelloAuth == conf.AuthWatch && !p.sdown && p.counts() && c.now.Mono-p.signedAt > 3*c.params.PublishPeriod {
 			add(diagnose.CodeUnsigned, &p.instance, "unsigned hello from %s %s", shortID(p.runID), c.replicaName(p.addr))
 		}
 	}
@@ -146,7 +146,7 @@ func (c *Core) findings(m *master) (found diagnose.List) {
 	}
 	for _, x := range m.turnedAway {
 		switch {
-		case c.now.Mono-x.at >= 3*c.params.publishPeriod:
+		case c.now.Mono-x.at >= 3*c.params.PublishPeriod:
 		case x.code != diagnose.CodeClock:
 			add(x.code, &m.instance, "%s", x.text)
 		case m.leadsFamily(): // all shards have the same peers

@@ -135,7 +135,7 @@ func (c *Core) newTakeover(m *master) lostwrites.Takeover {
 	if m.copies.first.RunID == first.RunID {
 		first = m.copies.first // clients may have written since it restarted
 	}
-	hellos := lostwrites.Hellos{Period: c.params.publishPeriod, Sentinels: m.voters(), Reaching: m.voters()}
+	hellos := lostwrites.Hellos{Period: c.params.PublishPeriod, Sentinels: m.voters(), Reaching: m.voters()}
 	for _, command := range c.helloCommands("PUBLISH", c.helloPayload(m, m.link.cmd.local), clockReading{}) {
 		hellos.Bytes += int64(len(resp.AppendCommand(nil, command...)))
 	}
@@ -230,7 +230,7 @@ func (c *Core) receiveLostWrites(id ReqID, m *master, word string) {
 		return
 	}
 	// The Sentinels notice one promotion within a hello period, and each keeps its own account of it.
-	if record.IsCurrent(c.now.Wall) && record.Replaces(m.lostWrites.record, c.params.publishPeriod) {
+	if record.IsCurrent(c.now.Wall) && record.Replaces(m.lostWrites.record, c.params.PublishPeriod) {
 		c.keepLostWrites(m, record)
 	}
 	c.reply(id, resp.OK)

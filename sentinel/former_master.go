@@ -54,7 +54,7 @@ func (c *Core) notePeerSwitch(p *peer, next configuration) {
 	p.highestEpoch = next.epoch
 	// Right after this Sentinel's own switch, a gosentinel peer may only appear to be late, because
 	// its hellos did not arrive. If it was late, it disconnects the clients itself.
-	justSwitched := c.now.Mono-p.of.switched.at <= laggardPeriods*c.params.publishPeriod
+	justSwitched := c.now.Mono-p.of.switched.at <= laggardPeriods*c.params.PublishPeriod
 	if justSwitched && p.link.isGosentinel {
 		return
 	}
@@ -76,9 +76,9 @@ func (i *instance) clientsDisconnected(at time.Duration) {
 // run another Sentinel's CLIENT KILL or stopped. The end of an unresponsive connection proves nothing.
 func (c *Core) noteConnectionClosed(cn *conn) {
 	l := cn.link
-	responding := cn.answered && c.now.Mono-l.lastReply <= 2*c.params.pingPeriod
+	responding := cn.answered && c.now.Mono-l.lastReply <= 2*c.params.PingPeriod
 	if cn.pubsub {
-		responding = cn.heardAt > cn.upAt && c.now.Mono-cn.heardAt <= c.params.publishPeriod
+		responding = cn.heardAt > cn.upAt && c.now.Mono-cn.heardAt <= c.params.PublishPeriod
 	}
 	if cn.state == connUp && responding {
 		l.users[0].clientsDisconnected(c.now.Mono)
@@ -141,7 +141,7 @@ func (c *Core) disconnectClients(r *replica, reason string) {
 func (c *Core) mayDisconnectClients(m *master, r *replica) bool {
 	// A Sentinel reconnects immediately only if its connection is a ping period old.
 	quietSince := max(r.stale.since, r.link.cmd.upAt)
-	if c.now.Mono-quietSince < max(c.params.pingPeriod, clientConnectTime) {
+	if c.now.Mono-quietSince < max(c.params.PingPeriod, clientConnectTime) {
 		return false
 	}
 	isReplica := r.role == replication.Replica && !r.stray() && !r.is(&m.instance)
@@ -159,7 +159,7 @@ func (c *Core) mayDisconnectClients(m *master, r *replica) bool {
 // awaitsLaggard reports whether to wait for a reachable peer that still announces r. The wait is
 // bounded, because a misconfigured peer may never switch. If it does, notePeerSwitch starts over.
 func (c *Core) awaitsLaggard(m *master, r *replica) bool {
-	if c.now.Mono-r.stale.since > laggardPeriods*c.params.publishPeriod {
+	if c.now.Mono-r.stale.since > laggardPeriods*c.params.PublishPeriod {
 		return false
 	}
 	for _, p := range m.peers {

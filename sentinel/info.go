@@ -41,7 +41,7 @@ func (c *Core) inheritedInfoReply(i *instance, v resp.Value, sentAt time.Duratio
 func (c *Core) askInfo(i *instance, until time.Duration) {
 	if due := c.infoDue(i); due > c.now.Mono {
 		// A fast poll that is sent ahead would only be a faster one.
-		if due > until || i.infoNext > c.now.Mono || c.infoPeriod(i) < c.params.infoPeriod {
+		if due > until || i.infoNext > c.now.Mono || c.infoPeriod(i) < c.params.InfoPeriod {
 			return
 		}
 	}
@@ -69,7 +69,7 @@ func (c *Core) infoDue(i *instance) time.Duration {
 	}
 	due := i.infoAsked + c.infoPeriod(i)
 	// A master may be looked at more often for a time only (G-31): at its end nobody wakes it.
-	if usual := c.params.infoPeriod; due == i.infoAsked+usual || i.kind == kindMaster {
+	if usual := c.params.InfoPeriod; due == i.infoAsked+usual || i.kind == kindMaster {
 		due = min(due, c.turn(i.link, i.infoAsked+usual-min(i.infoEarly, usual), usual))
 	}
 	return max(due, i.infoNext)
@@ -106,19 +106,19 @@ func (c *Core) usualInfoPeriod(i *instance) time.Duration {
 	if r == nil {
 		switch {
 		case f.awaitsHandover():
-			return min(p.infoPeriod, handoverLook)
+			return min(p.InfoPeriod, handoverLook)
 		case i.info.Loading && i.process.unchecked && !m.isOnlyWatched():
-			return min(p.infoPeriod, loadingPoll)
+			return min(p.InfoPeriod, loadingPoll)
 		// A master that hands over, or may be asked to, has writers that wait (G-31, G-35).
 		case i.role == replication.Replica || i.info.Failover > replication.NoFailover || c.mayBeHandingOver(m):
-			return min(p.infoPeriod, fastInfo)
+			return min(p.InfoPeriod, fastInfo)
 		case m.lagging || m.copies.lossAt != 0 || m.copies.history.Pending > 0:
-			return min(p.infoPeriod, fastInfo)
+			return min(p.InfoPeriod, fastInfo)
 		// Only its offset shows whether it has accepted writes since its replicas lost their links (D-8).
 		case m.link.rejectsWrites() && m.link.failure.offset == 0:
-			return min(p.infoPeriod, fastInfo)
+			return min(p.InfoPeriod, fastInfo)
 		}
-		return p.infoPeriod
+		return p.InfoPeriod
 	}
 	switch {
 	case r.promoted && f.awaitsHandover():
@@ -126,17 +126,17 @@ func (c *Core) usualInfoPeriod(i *instance) time.Duration {
 	case r.promoted && f.state == stateWaitPromotion:
 		return replication.PromotionPoll(f.polls)
 	case f.state == stateSelectSlave:
-		return min(p.infoPeriod, selectPoll)
+		return min(p.InfoPeriod, selectPoll)
 	case i.info.Loading && i.process.unchecked && m.copies.lossAt != 0:
-		return min(p.infoPeriod, loadingPoll)
+		return min(p.InfoPeriod, loadingPoll)
 	case r.reconf == reconfSent || r.reconf == reconfInProgress:
-		return min(p.infoPeriod, replication.SyncPoll(c.now.Mono-r.sentAt))
+		return min(p.InfoPeriod, replication.SyncPoll(c.now.Mono-r.sentAt))
 	case r.demoting:
-		return min(p.infoPeriod, replication.SyncPoll(c.now.Mono-r.demotedAt))
+		return min(p.InfoPeriod, replication.SyncPoll(c.now.Mono-r.demotedAt))
 	case m.odown || m.failover.state != stateNone || r.unlinked() || r.stray() || r.stale.pending, r.stranded.Watching():
-		return min(p.infoPeriod, fastInfo)
+		return min(p.InfoPeriod, fastInfo)
 	}
-	return p.infoPeriod
+	return p.InfoPeriod
 }
 
 const (
@@ -406,7 +406,7 @@ func (m *master) lists(rep replication.Reported) bool {
 func (c *Core) looksSane(m *master) bool {
 	unchecked := m.copies.comparing || m.copies.unfit || m.process.unchecked
 	return m.role == replication.Master && !m.sdown && !m.odown && !unchecked &&
-		c.now.Mono-m.infoAt <= 2*c.params.infoPeriod
+		c.now.Mono-m.infoAt <= 2*c.params.InfoPeriod
 }
 
 // stray reports whether r says that it is a master, or follows something else
@@ -528,7 +528,7 @@ func (c *Core) isDeaf(m *master) bool {
 		if p.sdown || p.mute() || !p.connected() {
 			continue
 		}
-		if c.now.Mono-p.heardAt <= 3*c.params.publishPeriod {
+		if c.now.Mono-p.heardAt <= 3*c.params.PublishPeriod {
 			return false
 		}
 		silent = true

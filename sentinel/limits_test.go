@@ -96,8 +96,8 @@ func TestTimesAtTheirMaximum(t *testing.T) {
 		m := st.Masters[0]
 		m.DownAfter, m.FailoverTimeout, m.RebootDownAfter = most, most, most
 	})
-	for _, p := range paramTable {
-		require.Equal(t, "+OK", r.line("sentinel", "debug", p.name, "2147483647"), p.name)
+	for name := range r.c.params.All() {
+		require.Equal(t, "+OK", r.line("sentinel", "debug", name, "2147483647"), name)
 	}
 	m := r.c.byName["mm"]
 	visits := r.c.visits

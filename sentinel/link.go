@@ -508,7 +508,7 @@ func (c *Core) renewLink(l *link) {
 
 // mayDial lets a connection be opened now, however lately that was tried.
 func (c *Core) mayDial(cn *conn) {
-	cn.triedAt = min(cn.triedAt, c.now.Mono-c.params.pingPeriod)
+	cn.triedAt = min(cn.triedAt, c.now.Mono-c.params.PingPeriod)
 	c.touch(cn.link)
 }
 
@@ -547,7 +547,7 @@ func (c *Core) renewSilentLink(i *instance) {
 // whatever he is told.
 func (c *Core) renewCommands(l *link) {
 	c.closeConn(&l.cmd)
-	if c.now.Mono-l.renewedAt >= c.params.pingPeriod {
+	if c.now.Mono-l.renewedAt >= c.params.PingPeriod {
 		l.renewedAt = c.now.Mono
 		c.mayDial(&l.cmd)
 	}

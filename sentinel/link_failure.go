@@ -49,7 +49,7 @@ func (c *Core) unresponsiveFor(l *link) time.Duration {
 		allowed = 3 * time.Second // the round-trip time is unknown
 	}
 	// An error reply leaves the PING pending, and the next PING follows a period later.
-	pendingSince := max(l.silentSince(c), l.errorReplyAt+c.params.pingPeriod)
+	pendingSince := max(l.silentSince(c), l.errorReplyAt+c.params.PingPeriod)
 	isOverdue := l.waits && pendingSince < c.now.Mono-allowed
 	if !hasFailed && !isOverdue {
 		return 0

@@ -145,7 +145,7 @@ func (c *Core) lookup(host string) string {
 
 // askAgain begins a lookup unless the last one was begun a moment ago.
 func (c *Core) askAgain(host string, n *hostName) {
-	if n.askedAt == never || c.now.Mono-n.askedAt >= c.params.pingPeriod {
+	if n.askedAt == never || c.now.Mono-n.askedAt >= c.params.PingPeriod {
 		c.resolve(host, n)
 	}
 }

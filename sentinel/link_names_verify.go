@@ -43,9 +43,9 @@ func (c *Core) watchName(l *link) {
 	if n == nil || !c.resolveHostnames || l.cmd.state != connUp {
 		return
 	}
-	period := c.params.infoPeriod
-	if !m.connected() || m.link.silence(c) >= c.params.pingPeriod || m.sdown || i.replica != nil && i.replica.stray() {
-		period = c.params.pingPeriod
+	period := c.params.InfoPeriod
+	if !m.connected() || m.link.silence(c) >= c.params.PingPeriod || m.sdown || i.replica != nil && i.replica.stray() {
+		period = c.params.PingPeriod
 	}
 	if c.now.Mono-n.askedAt >= period {
 		c.resolve(i.addr.Host, n)

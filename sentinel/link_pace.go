@@ -29,8 +29,8 @@ func partOf(d time.Duration, k uint64) time.Duration {
 func (c *Core) staggerTurns(l *link) {
 	l.early = c.phase(l.pingPeriod(c))
 	for _, i := range l.users {
-		i.helloEarly = c.phase(c.params.publishPeriod)
-		i.infoEarly = c.phase(c.params.infoPeriod)
+		i.helloEarly = c.phase(c.params.PublishPeriod)
+		i.infoEarly = c.phase(c.params.InfoPeriod)
 	}
 }
 

@@ -44,7 +44,7 @@ func (l *link) pingPeriod(c *Core) time.Duration {
 	if m := l.watchedMaster(); m != nil {
 		after = min(after, m.unreachableAfter/2)
 	}
-	return min(c.params.pingPeriod, after)
+	return min(c.params.PingPeriod, after)
 }
 
 // downAfter is the smallest down-after of the sharers, which may be thousands.

@@ -58,7 +58,7 @@ func (m *master) refusedEnd() time.Duration {
 //
 // Rule: B-111, G-43, G-52.
 func (c *Core) redialGap(cn *conn) time.Duration {
-	l, usual := cn.link, c.params.pingPeriod
+	l, usual := cn.link, c.params.PingPeriod
 	m := l.users[0].of
 	if l.users[0].kind != kindMaster || cn.pubsub || m.sdown && !m.copies.waiting {
 		return usual

@@ -20,11 +20,11 @@ func (l *link) cmdStaleDue(c *Core) time.Duration {
 		return farAway
 	}
 	// Half, so that a second connection can be tried before it is found down.
-	half, minAge := l.downAfter()/2, c.params.minLinkReconnectPeriod
+	half, minAge := l.downAfter()/2, c.params.MinLinkReconnectPeriod
 	if l.denied && c.credentials(l.users[0]) != nil { // we may have become known to it since
 		half = 0
 		if c.loginFromFile(l.users[0]) { // either side may reload its file at any moment (C-160)
-			minAge = c.params.pingPeriod
+			minAge = c.params.PingPeriod
 		}
 	}
 	return max(l.cmd.triedAt+minAge, l.pendingSince+half, l.lastReply+half) + 1
@@ -34,5 +34,5 @@ func (l *link) pubStaleDue(c *Core) time.Duration {
 	if !l.dual || l.pub.state != connUp {
 		return farAway
 	}
-	return max(l.pub.triedAt+c.params.minLinkReconnectPeriod, l.pub.heardAt+3*c.params.publishPeriod) + 1
+	return max(l.pub.triedAt+c.params.MinLinkReconnectPeriod, l.pub.heardAt+3*c.params.PublishPeriod) + 1
 }

@@ -127,7 +127,7 @@ func (m *master) knownVoters() int {
 }
 
 func (m *master) timing(c *Core) quorum.Timing {
-	return quorum.Timing{ElectionTimeout: c.params.electionTimeout, FailoverTimeout: m.failoverTimeout}
+	return quorum.Timing{ElectionTimeout: c.params.ElectionTimeout, FailoverTimeout: m.failoverTimeout}
 }
 
 // current is the address that clients and peers are told: that of the promoted

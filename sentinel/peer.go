@@ -105,7 +105,7 @@ const (
 func (c *Core) dispensable(m *master) *peer {
 	var found *peer
 	for _, p := range m.peers {
-		idle := !p.vouched && !p.connected() && c.now.Mono-p.heardAt > 3*c.params.publishPeriod
+		idle := !p.vouched && !p.connected() && c.now.Mono-p.heardAt > 3*c.params.PublishPeriod
 		if idle && (found == nil || p.heardAt < found.heardAt) {
 			found = p
 		}
@@ -139,7 +139,7 @@ func (c *Core) hearMove(m *master, p *peer, h helloMessage, at replication.Addr,
 	}
 	// Said on a channel, where anybody may say it.
 	if p.proven() && from != nil && !at.Same(p.link.users[0].addr) {
-		steady := 3 * c.params.publishPeriod / 2
+		steady := 3 * c.params.PublishPeriod / 2
 		if now := c.now.Mono; now-p.claim.since < steady || now-p.link.namedAt < steady {
 			return
 		}

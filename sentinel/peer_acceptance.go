@@ -15,7 +15,7 @@ func (c *Core) acceptance(m *master) (rejecting, awaited int) {
 		switch {
 		case !p.counts():
 		case l.denied || refusal != nil && refusal.lasts:
-			if c.now.Mono-l.lastReply < rejectionPeriods*c.params.pingPeriod {
+			if c.now.Mono-l.lastReply < rejectionPeriods*c.params.PingPeriod {
 				rejecting++
 			}
 		case l.wellAt == 0 && l.refusedAt == never && !p.sdown:

@@ -63,7 +63,7 @@ func (c *Core) discoveryLimit(m *master) time.Duration {
 	if m.discoverySince == never {
 		return never
 	}
-	return m.discoverySince + discoveryPeriods*c.params.publishPeriod
+	return m.discoverySince + discoveryPeriods*c.params.PublishPeriod
 }
 
 // discoveryEnd is when an own start is no longer held back by discovery.

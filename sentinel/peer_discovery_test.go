@@ -80,7 +80,7 @@ func TestDiscoveryIsClosedWhenAllHaveToldWhomTheyKnow(t *testing.T) {
 			}
 			_, why := r.c.census(m)
 			require.Equal(t, tc.why, refusal.Text(why))
-			want := m.discoverySince + 3*r.c.params.publishPeriod
+			want := m.discoverySince + 3*r.c.params.PublishPeriod
 			if tc.why == "" {
 				want = m.closedAt + discoveryRest
 			}

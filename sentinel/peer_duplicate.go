@@ -23,7 +23,7 @@ import (
 //
 // Rule: B-436.
 func (c *Core) removeDuplicates(l *link) {
-	quiet := 2 * c.params.publishPeriod // a running Sentinel would have sent two hellos
+	quiet := 2 * c.params.PublishPeriod // a running Sentinel would have sent two hellos
 	if c.tilt || l.proof == proofGiven || l.seenAt != never || c.now.Mono-l.knownAt < quiet || !c.isOwnAddress(l) {
 		return
 	}

@@ -127,7 +127,7 @@ func (c *Core) judgeClaims(r *replica) {
 	if len(id.claims) >= claimants && !c.isMember(r) {
 		newest := never
 		for _, x := range id.claims {
-			if end := x.at + 3*c.params.publishPeriod; end > newest {
+			if end := x.at + 3*c.params.PublishPeriod; end > newest {
 				newest, claimed = end, newest
 			} else {
 				claimed = max(claimed, end)
@@ -135,7 +135,7 @@ func (c *Core) judgeClaims(r *replica) {
 		}
 	}
 	if id.strangeAt > 0 {
-		until = id.strangeAt + 2*c.params.publishPeriod
+		until = id.strangeAt + 2*c.params.PublishPeriod
 	}
 	id.claimedUntil, id.aloneUntil = claimed, max(claimed, until)
 	c.touch(&r.instance)

@@ -22,7 +22,7 @@ func (c *Core) queueScript(job scripts.Job) {
 }
 
 func (s *scriptNode) act(c *Core) {
-	for _, order := range s.Advance(c.now.Mono, c.params.scriptMaxRuntime) {
+	for _, order := range s.Advance(c.now.Mono, c.params.ScriptMaxRuntime) {
 		j := order.Job
 		if order.Kill {
 			c.say(eventScriptTimeout, Event{Payload: fmt.Sprintf("%s %d", j.Argv[0], j.PID)}, nil)
@@ -33,7 +33,7 @@ func (s *scriptNode) act(c *Core) {
 	}
 }
 
-func (s *scriptNode) due(c *Core) time.Duration { return s.Due(c.params.scriptMaxRuntime) }
+func (s *scriptNode) due(c *Core) time.Duration { return s.Due(c.params.ScriptMaxRuntime) }
 
 // scriptUp records that a script has started. A failure to start counts as exit code 2.
 //
@@ -64,7 +64,7 @@ func (c *Core) scriptDone(in ScriptDone) {
 
 func (c *Core) scriptEnded(j *scripts.Job, code, signal int) {
 	c.touch(&c.scripts)
-	if c.scripts.Exited(j, code, signal, c.now.Mono, c.params.scriptRetryDelay) {
+	if c.scripts.Exited(j, code, signal, c.now.Mono, c.params.ScriptRetryDelay) {
 		c.say(eventScriptError, Event{Payload: fmt.Sprintf("%s %d %d", j.Argv[0], signal, code)}, nil)
 	}
 }

@@ -64,7 +64,7 @@ func TestEndOfFastPollingDoesNotAdvanceTheDeadline(t *testing.T) {
 	m.infoPoll.isAwaited = false
 	m.infoPoll.isRequested = false
 	m.infoAsked = c.now.Mono
-	m.infoEarly = c.params.infoPeriod - fastInfo/2
+	m.infoEarly = c.params.InfoPeriod - fastInfo/2
 	usual := c.infoDue(&m.instance)
 	m.ballot.Answer(c.now.Mono, quorum.Ask{Epoch: 7, Candidate: quorum.RunID(peerID(0)), Known: true}, c.standing(m))
 	require.True(t, c.mayBeHandingOver(m))
