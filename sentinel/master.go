@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/rules/health"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/ratelimit"
 	"gosentinel/sentinel/status"
 )
 
@@ -64,9 +65,9 @@ type master struct {
 	leases        *leases       // those under its name; nil = nobody has asked for any
 	proxiedUntil  time.Duration // until when it counts as having proxies (P-29); 0 = no proxy is known
 	fleet         proxyFleet
-	told          budget // for configurations that hellos tell
-	answers       budget // for answers to hellos of older ones, on channels
-	admitted      budget // for Sentinels that hellos make known
+	told          ratelimit.Bucket // for configurations that hellos tell
+	answers       ratelimit.Bucket // for answers to hellos of older ones, on channels
+	admitted      ratelimit.Bucket // for Sentinels that hellos make known
 	lastPromotion promotedConfig
 	view          clientView
 	guide         *guide          // the server it replicates from, as last queried; nil = never (E-81)

@@ -60,7 +60,7 @@ func (c *Core) admit(m *master, h helloMessage, at replication.Addr, from *insta
 	}
 	// Each new peer is an event, a write and a connection: strangers must not make
 	// thousands of them.
-	if !m.admitted.take(c.now.Mono, time.Second, peerBurst) {
+	if !m.admitted.Take(c.now.Mono, time.Second, peerBurst) {
 		c.dropHello(&h, from, "new Sentinels are appearing too quickly")
 		return nil
 	}
@@ -143,7 +143,7 @@ func (c *Core) hearMove(m *master, p *peer, h helloMessage, at replication.Addr,
 		if now := c.now.Mono; now-p.claim.since < steady || now-p.link.namedAt < steady {
 			return
 		}
-	} else if !way.take(c.now.Mono, time.Second, moveBurst) {
+	} else if !way.Take(c.now.Mono, time.Second, moveBurst) {
 		return
 	}
 	addr, ok := c.address(h.ip, h.port)
