@@ -51,16 +51,16 @@ func (o *Outbox) Push(es []sentinel.Effect) (ready []sentinel.Action) {
 // Rule: E-40.
 func (o *Outbox) dropSuperseded(a sentinel.Action) {
 	switch a := a.(type) {
-	case DiskSick:
+	case sentinel.DiskSick:
 		// A held hangup keeps its socket open, so each reconnect would leak another one.
 		if o.diskStalled = a.On; o.diskStalled {
 			o.releaseHangups()
 		}
-	case Hangup:
+	case sentinel.Hangup:
 		if o.diskStalled {
 			o.drop(func(held sentinel.Action) bool { s, ok := held.(*sentinel.Send); return ok && s.Link == a.Link })
 		}
-	case sentinel.Show, Emit:
+	case sentinel.Show, sentinel.Emit:
 		name, ok := announcedMaster(a)
 		if !ok || o.heldAddresses[name] == 0 {
 			return
@@ -78,9 +78,9 @@ func (o *Outbox) dropSuperseded(a sentinel.Action) {
 // announcedMaster returns the master whose address a announces to clients.
 func announcedMaster(a sentinel.Action) (master string, ok bool) {
 	switch a := a.(type) {
-	case Show:
+	case sentinel.Show:
 		return a.Master, true
-	case Emit:
+	case sentinel.Emit:
 		return a.Event.Master, a.Event.Name == "+switch-master"
 	}
 	return "", false
