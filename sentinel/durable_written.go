@@ -22,10 +22,8 @@ type votingSuspension struct {
 // suspensionSpan is how long such a Sentinel listens before it votes (E-45).
 const suspensionSpan = 5 * time.Second
 
-// forbids reports whether there may be no vote in epoch now; while it listens
-// it takes note of what it hears.
+// forbids reports whether there may be no vote in epoch now.
 func (a *votingSuspension) forbids(now time.Duration, epoch quorum.Epoch) bool {
-	a.hear(now, epoch)
 	return a.until != never && (now < a.until || epoch <= a.floor)
 }
 

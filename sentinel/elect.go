@@ -249,7 +249,7 @@ func (c *Core) standForVotes(m *master) {
 	c.changeMaster(m)
 	// Requests leave at once, while this is being written; counting waits for it.
 	f.voteSeq = c.seq
-	c.sayVote(m, c.self(), f.epoch)
+	c.recordVote(m, c.self(), f.epoch)
 	for _, p := range m.peers {
 		p.voteReply = voteReply{asked: never, sentAt: never, withheldSince: never, retryAt: never}
 		p.askedAt = never
@@ -305,14 +305,22 @@ func (c *Core) voters(m *master) []quorum.Voter {
 	return vs
 }
 
+// raiseVoterCount records the most voters that the attempt in progress has known. Peers that are
+// forgotten during the attempt must not lower its majority.
+//
+// Rule: E-18, S-4.
+func (m *master) raiseVoterCount() {
+	if m.failover.state != stateNone {
+		m.failover.voters = max(m.failover.voters, m.voters())
+	}
+}
+
 // need is how many votes this attempt needs: its voters are the most peers
 // known at any moment of it.
 //
 // Rule: E-18, S-4.
 func (m *master) need() int {
-	// Peers that are forgotten during the attempt must not lower the majority.
-	m.failover.voters = max(m.failover.voters, m.voters())
-	return quorum.Need(m.failover.voters, m.options.Quorum)
+	return quorum.Need(max(m.failover.voters, m.voters()), m.options.Quorum)
 }
 
 // votes is how many have voted for us in this attempt, ourselves included.

@@ -16,6 +16,7 @@ func (c *Core) vote(m *master, epoch quorum.Epoch, candidate quorum.RunID) {
 	}
 	// Also where we may not vote: our own next attempt has to be above it.
 	c.adoptEpoch(epoch, m)
+	c.votingSuspended.hear(c.now.Mono, epoch)
 	if c.votingSuspended.forbids(c.now.Mono, epoch) {
 		return
 	}
@@ -45,11 +46,20 @@ func (c *Core) vote(m *master, epoch quorum.Epoch, candidate quorum.RunID) {
 		invariant.That(epoch <= c.epoch, "S-5", "vote for %s in epoch %d, above the current epoch %d", m.name, epoch, c.epoch)
 		c.changeMaster(m)
 		c.awaitWrite(m)
-		c.sayVote(m, candidate, epoch)
+		c.recordVote(m, candidate, epoch)
 		m.election.votedForOther = m.election.votedForOther || candidate != c.self()
 		c.yield(m, candidate)
 	}
 	c.touch(&m.node)
+}
+
+// recordVote follows each vote that this Sentinel casts. The election is about the master's current
+// address, so that address is no longer only a seed from the configuration file.
+//
+// Rule: M-56.
+func (c *Core) recordVote(m *master, candidate quorum.RunID, epoch quorum.Epoch) {
+	m.addrIsSeed = false
+	c.sayVote(m, candidate, epoch)
 }
 
 // yield ends our own candidacy, or a leadership that has promoted nobody yet,

@@ -38,7 +38,6 @@ func (c *Core) sayEpoch(t eventType, epoch quorum.Epoch, m *master) {
 
 // sayVote tells of a vote of ours.
 func (c *Core) sayVote(m *master, candidate quorum.RunID, epoch quorum.Epoch) {
-	m.addrIsSeed = false // the election is about this address
 	c.say(eventVoteForLeader, Event{
 		Payload: string(candidate) + " " + strconv.FormatUint(uint64(epoch), 10),
 		RunID:   string(candidate), Epoch: uint64(epoch),

@@ -36,7 +36,7 @@ func TestOnlyAJoiningSentinelLearnsTheMasterQuietly(t *testing.T) {
 		"drop-in":            {func(s *conf.State) { s.Masters[0].Servers = "" }, nothing, true},
 		"restart":            {func(s *conf.State) { s.Masters[0].ConfigEpoch = 1 }, nothing, true},
 		"confirmed address":  {unchanged, func(r *rig, _ *master) { r.hear(helloOf(0, 1, "10.0.0.1,6379", 1)) }, true},
-		"voter":              {unchanged, func(r *rig, m *master) { r.c.sayVote(m, "peer", 2) }, true},
+		"voter":              {unchanged, func(r *rig, m *master) { r.c.recordVote(m, "peer", 2) }, true},
 		"saw the master": {unchanged, func(r *rig, m *master) {
 			m.info.Role = replication.Master
 			r.c.observeProcess(&m.instance)

@@ -215,6 +215,7 @@ type masterNode struct {
 
 func (w *masterNode) act(c *Core) {
 	m := w.m
+	m.raiseVoterCount()
 	if m.leases != nil {
 		c.touch(m.leases) // whether they are renewed may change below
 	}
