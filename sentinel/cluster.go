@@ -290,11 +290,11 @@ func (c *Core) endCall(rc *redisCluster) {
 // callFailed takes why a seed has said nothing.
 func (c *Core) callFailed(rc *redisCluster, why string) {
 	c.endCall(rc)
-	c.cannotUse(rc, rc.calledIs, why)
+	c.recordUnusableTopology(rc, rc.calledIs, why)
 }
 
-// cannotUse tells why nothing is known from a node.
-func (c *Core) cannotUse(rc *redisCluster, at replication.Addr, why string) {
+// recordUnusableTopology tells why nothing is known from a node.
+func (c *Core) recordUnusableTopology(rc *redisCluster, at replication.Addr, why string) {
 	who := c.replicaName(at)
 	if rc.view == nil {
 		rc.noAnswer = who + ": " + why
@@ -445,7 +445,7 @@ func (c *Core) hearNodes(rc *redisCluster, i *instance, v resp.Value) {
 		why = "it belongs to a different cluster (if the cluster was re-created, remove it and monitor it again)"
 	}
 	if why != "" {
-		c.cannotUse(rc, at, why)
+		c.recordUnusableTopology(rc, at, why)
 		rc.noteWord(i, nodes, c.now.Mono)
 		c.noteStrangers(rc)
 		// A replica that was reset says truly that it has no slots. A master may have been reset by

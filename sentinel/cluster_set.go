@@ -7,15 +7,15 @@ import (
 	"gosentinel/conf"
 )
 
-// optionsOf is what SENTINEL SET changes: a master, or what stands for the options of all
+// optionsOrRefuse is what SENTINEL SET changes: a master, or what stands for the options of all
 // shards of a cluster; nil after the error was answered.
 //
 // Rule: CL-2, CL-6.
-func (c *Core) optionsOf(in Request) (m *master, rc *redisCluster) {
+func (c *Core) optionsOrRefuse(in Request) (m *master, rc *redisCluster) {
 	if rc = c.clusterNamed(string(in.Args[2])); rc != nil {
 		return &rc.proto, rc
 	}
-	if m = c.named(in); m != nil && m.shard != nil {
+	if m = c.masterOrRefuse(in); m != nil && m.shard != nil {
 		c.refuse(in.ID, shardText(m))
 		return nil, nil
 	}
@@ -46,11 +46,11 @@ func (c *Core) nameTaken(name string) bool {
 	return c.byName[name] != nil || c.clusterNamed(name) != nil || c.clusterNamed(of) != nil
 }
 
-// namedAll are the masters that a name stands for: one, all of a cluster, or all there are
+// mastersOrRefuse are the masters that a name stands for: one, all of a cluster, or all there are
 // for `*`; false after the error was answered.
 //
 // Rule: CL-6.
-func (c *Core) namedAll(in Request) (masters []*master, known bool) {
+func (c *Core) mastersOrRefuse(in Request) (masters []*master, known bool) {
 	name := string(in.Args[2])
 	if name == "*" {
 		return c.masters, true
@@ -58,7 +58,7 @@ func (c *Core) namedAll(in Request) (masters []*master, known bool) {
 	if rc := c.clusterNamed(name); rc != nil {
 		return slices.Clone(rc.shards), true
 	}
-	if m := c.named(in); m != nil {
+	if m := c.masterOrRefuse(in); m != nil {
 		return []*master{m}, true
 	}
 	return nil, false

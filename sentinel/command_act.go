@@ -156,7 +156,7 @@ func (c *Core) finishMonitor(p *pendingMonitor, addr replication.Addr) {
 //
 // Rule: K-2.9, B-105.
 func (c *Core) remove(in Request) {
-	m, rc := c.optionsOf(in)
+	m, rc := c.optionsOrRefuse(in)
 	if m == nil {
 		return
 	}

@@ -51,7 +51,7 @@ func (c *Core) forgetCommand(in Request) {
 //
 // Rule: G-60.
 func (c *Core) forgetReplica(in Request, host string, port []byte, force bool) {
-	m := c.named(in)
+	m := c.masterOrRefuse(in)
 	if m == nil {
 		return
 	}
@@ -94,7 +94,7 @@ func (c *Core) removeReplica(m *master, r *replica) {
 func (c *Core) forgetSentinel(in Request, id string, force bool) {
 	masters := c.masters
 	if string(in.Args[2]) != "*" {
-		m := c.named(in)
+		m := c.masterOrRefuse(in)
 		if m == nil {
 			return
 		}

@@ -27,7 +27,7 @@ const (
 //
 // Rule: M-2, K-2.28.
 func (c *Core) registerCommand(in Request) {
-	m := c.named(in)
+	m := c.masterOrRefuse(in)
 	if m == nil {
 		return
 	}

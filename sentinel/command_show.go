@@ -38,7 +38,7 @@ func (l printer) masters() {
 
 // showMaster describes one master.
 func (c *Core) showMaster(in Request) {
-	if m := c.named(in); m != nil {
+	if m := c.masterOrRefuse(in); m != nil {
 		l := c.printer()
 		l.master(m)
 		c.reply(in.ID, l.maps()[0])
@@ -67,7 +67,7 @@ func (l printer) peers(m *master) {
 
 // showThose lists what a master has.
 func (c *Core) showThose(in Request, those func(printer, *master)) {
-	if m := c.named(in); m != nil {
+	if m := c.masterOrRefuse(in); m != nil {
 		l := c.printer()
 		those(l, m)
 		c.reply(in.ID, resp.List(l.maps()...))
@@ -222,7 +222,7 @@ func (c *Core) getMasterAddr(in Request) {
 //
 // Rule: K-2.6.
 func (c *Core) checkQuorum(in Request) {
-	if m := c.named(in); m != nil {
+	if m := c.masterOrRefuse(in); m != nil {
 		c.reply(in.ID, c.quorumReply(m))
 	}
 }
@@ -252,7 +252,7 @@ func (c *Core) quorumReply(m *master) resp.Value {
 func (c *Core) showExplanation(in Request) {
 	asJSON := len(in.Args) == 4 && equalFold(string(in.Args[3]), "JSON")
 	rc := c.clusterNamed(string(in.Args[2]))
-	if rc == nil && c.named(in) == nil {
+	if rc == nil && c.masterOrRefuse(in) == nil {
 		return
 	}
 	x, _ := c.Explanation(string(in.Args[2]))

@@ -20,7 +20,7 @@ func (c *Core) applyDeclared(m *master) {
 		return
 	}
 	for _, e := range m.options.Servers.Endpoints() {
-		addr, usable := c.declaredAddress(m, e)
+		addr, usable := c.resolveDeclared(m, e)
 		// Until both are resolved, the name could be another spelling of the master.
 		isMaster := addr.Same(m.addr) || c.awaitsFirstLookup(e.Host) || m.addr.IP == ""
 		if usable && !isMaster && !m.isForgotten(addr) {
@@ -28,7 +28,7 @@ func (c *Core) applyDeclared(m *master) {
 		}
 	}
 	for _, e := range m.options.Peers.Endpoints() {
-		c.declaredAddress(m, e)
+		c.resolveDeclared(m, e)
 	}
 	isSettled := c.looksSane(m) && m.reportedOnThisConnection() && c.confirmed(m)
 	if isSettled {
@@ -37,8 +37,8 @@ func (c *Core) applyDeclared(m *master) {
 	c.removeUndeclaredPeer(m, isSettled)
 }
 
-// declaredAddress starts the lookup of a declared name, and logs one that cannot be used.
-func (c *Core) declaredAddress(m *master, e conf.Endpoint) (replication.Addr, bool) {
+// resolveDeclared starts the lookup of a declared name, and logs one that cannot be used.
+func (c *Core) resolveDeclared(m *master, e conf.Endpoint) (replication.Addr, bool) {
 	addr, usable := c.address(e.Host, e.Port)
 	if !usable {
 		c.complain(m.link, topicDeclared, e.Host, "declares the host name %s, which has no effect without resolve-hostnames yes", e.Host)

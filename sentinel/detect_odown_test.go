@@ -256,7 +256,7 @@ func TestStartWaitsForWhatIsNotHeard(t *testing.T) {
 	m.sdown, m.odown, m.odownSince = true, true, r.now.Mono
 	behind := time.Duration(1+r.c.schedule(m).Penalty) * r.c.slot(m)
 	since := r.now.Mono
-	start := func() time.Duration { return r.c.startTime(m) - since - behind }
+	start := func() time.Duration { return r.c.planElection(m) - since - behind }
 	require.Zero(t, start())
 	p.link.voteReplyGate = r.c.durableSeq + 1
 	r.c.voteReplyGates = append(r.c.voteReplyGates, p.link)

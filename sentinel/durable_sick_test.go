@@ -118,7 +118,7 @@ func TestObserverDoesNotWaitForItsDisk(t *testing.T) {
 		m.configEpoch = r.c.epoch
 		r.c.changeMaster(m)
 		r.c.show(m)
-		r.c.saySwitch(m, r.c.text(m.addr), r.c.text(own))
+		r.c.recordAndSaySwitch(m, r.c.text(m.addr), r.c.text(own))
 		r.c.switchMaster(m, own, "")
 		return r.step(Tick{})
 	}
@@ -141,7 +141,7 @@ func TestObserverDoesNotWaitForItsDisk(t *testing.T) {
 	r.c.epoch++
 	m.configEpoch = r.c.epoch
 	r.c.changeMaster(m)
-	r.c.saySwitch(m, r.c.text(m.addr), r.c.text(own))
+	r.c.recordAndSaySwitch(m, r.c.text(m.addr), r.c.text(own))
 	r.c.switchMaster(m, own, "")
 	r.step(Tick{})
 	out = told(r.step(request(1, "PUBLISH", helloChannel, helloOf(0, 30, "10.0.0.1,6379", 30))))

@@ -80,7 +80,7 @@ func (c *Core) stepElection(m *master) {
 			kind = ofDispute
 		}
 		c.reportHold(m)
-		e.startAt = c.startTime(m)
+		e.startAt = c.planElection(m)
 		if e.startAt <= c.now.Mono {
 			c.start(m, kind)
 		}
@@ -99,12 +99,12 @@ func (c *Core) electionDue(m *master) time.Duration {
 	return farAway
 }
 
-// outOfEpochs reports whether no newer epoch is left to stand in, which is logged
+// warnIfOutOfEpochs reports whether no newer epoch is left to stand in, which is logged
 // once: epochs do not begin again at 0, where every vote ever given would be
 // taken for a newer one.
 //
 // Rule: E-15, S-5.
-func (c *Core) outOfEpochs(m *master) bool {
+func (c *Core) warnIfOutOfEpochs(m *master) bool {
 	if c.lastEpoch(m) < quorum.MaxEpoch {
 		return false
 	}
@@ -221,7 +221,7 @@ func (c *Core) start(m *master, kind failoverKind) {
 	c.endRest(m)
 	// What is left of the last failover belongs to its epoch: no order of it may
 	// be given in the new one.
-	epoch := c.newEpoch(m)
+	epoch := c.advanceEpoch(m)
 	invariant.That(epoch > m.configEpoch, "E-60", "starting a failover of %s in epoch %d, but its config epoch is %d", m.name, epoch, m.configEpoch)
 	c.changeMaster(m)
 	e.attempts++

@@ -87,10 +87,10 @@ func (c *Core) lastEpoch(m *master) quorum.Epoch {
 	return max(c.epoch, c.heard.epoch, m.ballot.Epoch)
 }
 
-// newEpoch is an epoch for an own attempt, above all of these.
+// advanceEpoch is an epoch for an own attempt, above all of these.
 //
 // Rule: B-602, S-2, S-5.
-func (c *Core) newEpoch(m *master) quorum.Epoch {
+func (c *Core) advanceEpoch(m *master) quorum.Epoch {
 	// Not marked as changed here: each caller changes its master next, and one write covers both.
 	next := c.lastEpoch(m) + 1
 	invariant.That(next > c.epoch, "S-5", "the current epoch decreases from %d to %d", c.epoch, next)

@@ -117,7 +117,7 @@ func (c *Core) streamingUntil(m *master) time.Duration {
 //
 // Rule: G-84.
 func (c *Core) acknowledge(in Request) {
-	m := c.named(in)
+	m := c.masterOrRefuse(in)
 	if m == nil {
 		return
 	}

@@ -6,13 +6,13 @@ import (
 	"gosentinel/quorum"
 )
 
-// This file collects the facts from which quorum.Candidacy schedules an election. Only startTime
+// This file collects the facts from which quorum.Candidacy schedules an election. Only planElection
 // and noteProgress change anything, so that explanations can use the same facts.
 
-// startTime returns when this Sentinel starts an election for m, or farAway.
+// planElection returns when this Sentinel starts an election for m, or farAway.
 //
 // Rule: E-10.
-func (c *Core) startTime(m *master) time.Duration {
+func (c *Core) planElection(m *master) time.Duration {
 	if m.disputed != never && !m.stillDisputed() {
 		m.disputed = never
 	}
@@ -21,7 +21,7 @@ func (c *Core) startTime(m *master) time.Duration {
 		return farAway // this spares a healthy group the facts
 	}
 	// A Sentinel that cannot start draws no conclusions from the time that passes.
-	mayReplace := !c.tilt && !c.disk.stuck && !c.outOfEpochs(m) && need.purpose == quorum.ReplaceMaster
+	mayReplace := !c.tilt && !c.disk.stuck && !c.warnIfOutOfEpochs(m) && need.purpose == quorum.ReplaceMaster
 	if mayReplace {
 		c.noteProgress(m, need.prospect)
 	}
@@ -39,7 +39,7 @@ func (c *Core) startTime(m *master) time.Duration {
 	return facts.Schedule().Start
 }
 
-// schedule is the schedule that startTime follows.
+// schedule is the schedule that planElection follows.
 func (c *Core) schedule(m *master) quorum.Schedule {
 	facts := c.electionFacts(m, c.electionNeed(m))
 	return facts.Schedule()

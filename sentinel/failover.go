@@ -260,8 +260,8 @@ func (c *Core) leadershipDue(m *master) time.Duration {
 	return due
 }
 
-// proceed acts on mayPromote and reports whether to go on.
-func (c *Core) proceed(m *master) bool {
+// confirmLeadOrAbort acts on mayPromote and reports whether to go on.
+func (c *Core) confirmLeadOrAbort(m *master) bool {
 	switch c.mayPromote(m) {
 	case leads:
 		return true
@@ -374,7 +374,7 @@ func (c *Core) sendNoOne(m *master) {
 		c.giveUpHandover(m, "the master is unreachable", false)
 		return
 	}
-	if !c.proceed(m) {
+	if !c.confirmLeadOrAbort(m) {
 		return
 	}
 	// A node has been promoted by its cluster: only the proof by a second INFO is left (E-82, E-83).
@@ -482,7 +482,7 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 func (c *Core) demoteOld(m *master) {
 	f := &m.failover
 	// Until a majority has the record, another leader may keep the old master (SY-13).
-	unconfirmed := m.synchronous() && m.reportedOnThisConnection() && !c.recordConfirmed(m, m.link.cmd.triedAt)
+	unconfirmed := m.synchronous() && m.reportedOnThisConnection() && !c.ensureRecordConfirmed(m, m.link.cmd.triedAt)
 	if f.demoteLater = unconfirmed; unconfirmed {
 		return
 	}

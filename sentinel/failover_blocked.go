@@ -35,8 +35,8 @@ func (b *blockedClients) extraTime() time.Duration {
 	return max(0, min(time.Duration(b.woken)*2*time.Millisecond, maxExtraTime))
 }
 
-// awaitsBlockedClients reports whether the role change of m must wait, and sends CLIENT LIST when it is due.
-func (c *Core) awaitsBlockedClients(m *master) bool {
+// listAndAwaitBlockedClients reports whether the role change of m must wait, and sends CLIENT LIST when it is due.
+func (c *Core) listAndAwaitBlockedClients(m *master) bool {
 	h := &m.failover.handing
 	b := &h.blocked
 	switch {

@@ -38,7 +38,7 @@ func TestEarlyDisconnectionsAndTheirTime(t *testing.T) {
 			h.paused, h.target, h.blocked.atPause = true, replication.PositionOf(&m.replicas[0].info), int64(tc.blocked)
 			usualLimit := m.failover.catchUpLimit()
 
-			if w.c.awaitsBlockedClients(m) {
+			if w.c.listAndAwaitBlockedClients(m) {
 				list := resp.Str(strings.Repeat("id=7 name= flags=b cmd=brpop\n", tc.blocked))
 				if tc.refusesList {
 					list = resp.Err("NOPERM")

@@ -44,7 +44,7 @@ func (c *Core) awaitCandidate(m *master) bool {
 	}
 	if c.mayStillReply(m, r) {
 		if c.now.Mono < m.candidateLimit() {
-			c.proceed(m) // ends the attempt if another leader has taken over
+			c.confirmLeadOrAbort(m) // ends the attempt if another leader has taken over
 			return true
 		}
 		c.logLine(LevelWarning, "Not promoted: "+r.describe(c)+": it has not replied within failover-timeout")

@@ -89,7 +89,7 @@ func (c *Core) sendFailover(m *master) {
 		c.giveUpHandover(m, "the replica has disconnected from the master", false)
 		return
 	}
-	if m.connected() && c.proceed(m) {
+	if m.connected() && c.confirmLeadOrAbort(m) {
 		left := max(1, ms(f.catchUpLimit()-c.now.Mono))
 		c.askMaster(m, stepFailover, m.rename("FAILOVER"), "TO", as.Host, itoa(as.Port), "TIMEOUT", itoa(int(left)))
 	}
@@ -260,7 +260,7 @@ func (c *Core) continueHandover(m *master) {
 	case f.again:
 		c.promoteAlone(m)
 	case !h.accepted || c.now.Mono < h.leadEnd:
-	case h.step == stepPausing && c.awaitsBlockedClients(m):
+	case h.step == stepPausing && c.listAndAwaitBlockedClients(m):
 	case h.step == stepPausing && c.awaitsDNSCheck(m):
 	case h.step == stepDemoting, h.step == stepPausing && h.paused && (m.failoverEndsPause() || c.switchesWithoutDNS(m)):
 		c.switchRoles(m)

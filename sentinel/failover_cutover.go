@@ -90,7 +90,7 @@ func (c *Core) followCutOver(m *master, r *replica) {
 		}
 		return
 	}
-	if !c.proceed(m) {
+	if !c.confirmLeadOrAbort(m) {
 		return
 	}
 	c.logLine(LevelWarning, fmt.Sprintf("An operator has promoted %s, which the configuration of '%s' named: monitoring it again, and leaving %s unchanged",

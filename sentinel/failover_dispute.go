@@ -56,7 +56,7 @@ func (c *Core) resolveDispute(m *master) {
 	switch {
 	case awaited && c.now.Mono < c.selectEnd(m):
 		return
-	case best == nil || !c.proceed(m):
+	case best == nil || !c.confirmLeadOrAbort(m):
 		// Where we lead no more, proceed has ended the attempt, and told why.
 		if m.failover.state != stateNone {
 			c.event(eventFailoverAbortNoGoodSlave, &m.instance, "")
@@ -71,7 +71,7 @@ func (c *Core) resolveDispute(m *master) {
 	}
 	c.newConfiguration(m, m.failover.epoch)
 	c.event(eventFailoverEnd, &m.instance, "")
-	c.saySwitch(m, c.text(m.addr), c.text(to))
+	c.recordAndSaySwitch(m, c.text(m.addr), c.text(to))
 	c.switchMaster(m, to, "")
 }
 

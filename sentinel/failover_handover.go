@@ -217,7 +217,7 @@ func (c *Core) endStuck(m *master) bool {
 			return false // it may say yet that it has taken over
 		}
 	}
-	if !c.proceed(m) {
+	if !c.confirmLeadOrAbort(m) {
 		return m.failover.state == stateNone
 	}
 	if stranded {
@@ -241,7 +241,7 @@ func (c *Core) selectSuccessor(m *master) {
 	f := &m.failover
 	d := c.decision(m)
 	if r := d.replica(); d.Basis == bestcopy.Handover && r.infoAt > f.electedAt && (!f.kind.adopts() || m.infoAt > f.electedAt || m.sdown) {
-		if c.proceed(m) {
+		if c.confirmLeadOrAbort(m) {
 			c.choose(m, r)
 		}
 		return

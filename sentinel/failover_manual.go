@@ -58,7 +58,7 @@ func (c *Core) countManual(m *master) {
 	case (held || c.givesWayToRival(m)) && c.now.Mono < f.startedAt+manualHeldMax:
 		return
 	// A new epoch needs no durable vote in the old one: it casts its own.
-	case gone && f.epochs < manualEpochs && !c.outOfEpochs(m):
+	case gone && f.epochs < manualEpochs && !c.warnIfOutOfEpochs(m):
 		c.nextManualEpoch(m)
 	// Not even by force: another vote of ours in this epoch would then be possible after a crash
 	// (S-2).
@@ -96,7 +96,7 @@ func (c *Core) continueManual(m *master) {
 	switch {
 	case stillWanted && f.epoch > m.configEpoch:
 		c.touch(&m.node)
-	case stillWanted && mayRepeatElection && !c.outOfEpochs(m):
+	case stillWanted && mayRepeatElection && !c.warnIfOutOfEpochs(m):
 		c.nextManualEpoch(m)
 	default:
 		c.abortUnelected(m, "", fmt.Sprintf("Failover of '%s' aborted: another Sentinel confirmed the master in epoch %d", m.name, m.configEpoch))
@@ -147,7 +147,7 @@ func (p *peer) refusedOutdatedRecord() bool {
 // Rule: E-62.
 func (c *Core) nextManualEpoch(m *master) {
 	f := &m.failover
-	f.epoch = c.newEpoch(m)
+	f.epoch = c.advanceEpoch(m)
 	c.changeMaster(m)
 	f.epochs++
 	c.sayEpoch(eventNewEpoch, f.epoch, m)

@@ -73,7 +73,7 @@ func (c *Core) adoptUpstream(m *master, d *decision) bool {
 	default:
 		return true
 	}
-	if !c.proceed(m) {
+	if !c.confirmLeadOrAbort(m) {
 		return true
 	}
 	c.logLine(LevelWarning, fmt.Sprintf("%s has been a replica of the master %s for %d s: adopting that master without promoting a replica",
@@ -88,7 +88,7 @@ func (c *Core) adoptMaster(m *master, to replication.Addr) {
 	c.newConfiguration(m, m.failover.epoch)
 	c.runReconfigScript(m, "leader", c.text(m.addr), c.text(to))
 	c.event(eventFailoverEnd, &m.instance, "")
-	c.saySwitch(m, c.text(m.addr), c.text(to))
+	c.recordAndSaySwitch(m, c.text(m.addr), c.text(to))
 	c.switchMaster(m, to, "")
 }
 

@@ -202,7 +202,7 @@ func (c *Core) promoteAlone(m *master) {
 	if !r.connected() {
 		return // nobody asks any more; watchPromotion goes on
 	}
-	if !c.proceed(m) {
+	if !c.confirmLeadOrAbort(m) {
 		r.unconfirmedPromotion = r.unconfirmedPromotion || m.failover.state == stateNone // nobody knows what has come of the first
 		return
 	}

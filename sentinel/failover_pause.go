@@ -76,7 +76,7 @@ func (m *master) failoverEndsPause() bool {
 func (c *Core) switchRoles(m *master) {
 	f := &m.failover
 	h, r := &f.handing, f.promoted
-	if h.target.Missing(&r.info) > 0 || !m.connected() || !r.connected() || !c.proceed(m) {
+	if h.target.Missing(&r.info) > 0 || !m.connected() || !r.connected() || !c.confirmLeadOrAbort(m) {
 		return
 	}
 	if h.step == stepPausing {

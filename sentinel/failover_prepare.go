@@ -56,18 +56,18 @@ func (c *Core) prepare(m *master, id ReqID, want failoverRequest) {
 	}
 	p := &preparation{id: id, of: m, want: want, asked: c.now.Mono, said: map[*instance]string{}, probes: want.coordinated || want.prefersCoordination(m)}
 	p.askedOn = map[*instance]LinkID{}
-	c.question(p, &m.instance)
+	c.queryAndAwait(p, &m.instance)
 	for _, r := range m.replicas {
 		if want.to.Port == 0 || want.to.Same(r.addr) {
-			c.question(p, &r.instance)
+			c.queryAndAwait(p, &r.instance)
 		}
 	}
 	c.preparations = append(c.preparations, p)
 	c.touch(p)
 }
 
-// question makes p wait for i, unless i is known to be unresponsive.
-func (c *Core) question(p *preparation, i *instance) {
+// queryAndAwait makes p wait for i, unless i is known to be unresponsive.
+func (c *Core) queryAndAwait(p *preparation, i *instance) {
 	// The failover would wait for a replica whose connection has just been closed, so its preview does too.
 	reconnecting := i.replica != nil && i.replica.reconnectingSince(p.asked)
 	reachable := i.connected() || reconnecting

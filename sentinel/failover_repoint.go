@@ -168,7 +168,7 @@ func (c *Core) fillSlots(m *master) {
 			continue
 		}
 		// Only its own word tells that it still follows the old master.
-		if r.left && (r.infoAt == never || c.outvoted(m)) || !c.mayRepoint(m, r) {
+		if r.left && (r.infoAt == never || c.outvoted(m)) || !c.ensureSafeToRepoint(m, r) {
 			continue
 		}
 		// Nodes re-point themselves, and nobody waits for them (E-83), nor for who is another's (G-65).
@@ -276,7 +276,7 @@ func (c *Core) finishFailover(m *master, promotedDown bool) {
 	c.enter(m, stateUpdateConfig)
 	to := f.promoted.addr
 	// Before the switch, whose +slave events come behind +switch-master in the original too (B-730).
-	c.saySwitch(m, c.text(m.addr), c.text(to))
+	c.recordAndSaySwitch(m, c.text(m.addr), c.text(to))
 	demoted := f.demoted
 	old, replicas := m.addr, m.replicas
 	c.switchMaster(m, to, "")

@@ -117,7 +117,7 @@ func (w *failoverRequest) bars(m *master, r *replica) refusal.Reason {
 //
 // Rule: K-2.5, B-740, G-10.
 func (c *Core) failoverCommand(in Request) {
-	m := c.named(in)
+	m := c.masterOrRefuse(in)
 	if m == nil {
 		return
 	}
@@ -152,7 +152,7 @@ func (c *Core) failoverRefusal(m *master, want *failoverRequest) refusal.Reason 
 	// Our own vote could be the second one in its epoch (E-45).
 	case c.now.Mono < c.votingSuspended.until:
 		return refusal.VotingSuspended
-	case c.outOfEpochs(m):
+	case c.warnIfOutOfEpochs(m):
 		return refusal.EpochsExhausted
 	case want.lossless && m.sdown:
 		return refusal.CannotCoordinate{Obstacle: refusal.MasterDown}

@@ -121,7 +121,7 @@ func (c *Core) redialForSelection(r *replica, began time.Duration) {
 	// A server that drops each new connection gets only one extra attempt.
 	lastAttemptWorked := r.link.wellAt > cn.triedAt
 	if cn.triedAt < began || lastAttemptWorked {
-		c.mayDial(cn)
+		c.allowDialNow(cn)
 	}
 }
 
@@ -133,8 +133,8 @@ func (r *replica) awaitedAfterReset() bool {
 	return (reconnected || r.reconnecting()) && !r.sdown && !r.tried
 }
 
-// awaitsMaster reports whether d depends on the master's own INFO, and requests it if it is too old.
-func (c *Core) awaitsMaster(m *master, d *decision) bool {
+// pollAndAwaitMaster reports whether d depends on the master's own INFO, and requests it if it is too old.
+func (c *Core) pollAndAwaitMaster(m *master, d *decision) bool {
 	electedAt := m.failover.electedAt
 	ordinary := d.Basis == bestcopy.Current && m.role == replication.Master && !(m.failover.kind.isManual() && m.info.Empty)
 	if ordinary || !c.responds(m) || m.infoAt > electedAt || m.shard != nil {
@@ -146,13 +146,13 @@ func (c *Core) awaitsMaster(m *master, d *decision) bool {
 	return true
 }
 
-// informed reports whether the leader has waited long enough for INFO. A current replica needs no
+// ensureInformed reports whether the leader has waited long enough for INFO. A current replica needs no
 // comparison with a server that is slow to reply.
 //
 // Rule: E-50.
-func (c *Core) informed(m *master, d *decision) bool {
+func (c *Core) ensureInformed(m *master, d *decision) bool {
 	now := c.now.Mono
-	if c.awaitsMaster(m, d) && now < min(m.failover.electedAt+selectAny, c.selectEnd(m)) {
+	if c.pollAndAwaitMaster(m, d) && now < min(m.failover.electedAt+selectAny, c.selectEnd(m)) {
 		return false
 	}
 	// After a master has lost data, only a replica that has been compared with it is a candidate. The first
@@ -192,7 +192,7 @@ func (c *Core) selectServer(m *master) {
 	inTime := c.now.Mono < c.selectEnd(m)
 	chosen := d.chosen()
 	switch {
-	case c.awaitsPeerServers(m, d), chosen == nil, !c.informed(m, d):
+	case c.queryAndAwaitPeerServers(m, d), chosen == nil, !c.ensureInformed(m, d):
 	case chosen.replica == nil && m.infoAt <= m.failover.electedAt:
 	case chosen.replica == nil:
 		c.restoreMaster(m, d)
@@ -203,7 +203,7 @@ func (c *Core) selectServer(m *master) {
 		c.queryCandidate(m, chosen.replica)
 		return
 	default:
-		if c.proceed(m) {
+		if c.confirmLeadOrAbort(m) {
 			c.logChoice(m, d)
 			c.choose(m, chosen.replica)
 		}
@@ -244,7 +244,7 @@ func (c *Core) logNotAdopted(m *master, d *decision) {
 //
 // Rule: D-7.
 func (c *Core) restoreMaster(m *master, d *decision) {
-	if !c.proceed(m) {
+	if !c.confirmLeadOrAbort(m) {
 		return
 	}
 	c.logChoice(m, d)

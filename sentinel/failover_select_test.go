@@ -27,7 +27,7 @@ func selecting(t *testing.T) (*Core, *master, *decision) {
 		markResponding(c, &r.instance)
 	}
 	d := &decision{m: m, Decision: bestcopy.Decision{Basis: bestcopy.Current, Reports: make([]bestcopy.Report, 3)}}
-	require.True(t, c.informed(m, d))
+	require.True(t, c.ensureInformed(m, d))
 	return c, m, d
 }
 
@@ -35,9 +35,9 @@ func selecting(t *testing.T) (*Core, *master, *decision) {
 func TestForeignReplicaIsNotChosenBeforeTheOthersReply(t *testing.T) {
 	c, m, d := selecting(t)
 	m.replicas[1].infoAt = 0
-	require.True(t, c.informed(m, d))
+	require.True(t, c.ensureInformed(m, d))
 	d.replicas()[0].Candidate.Foreign = true
-	require.False(t, c.informed(m, d))
+	require.False(t, c.ensureInformed(m, d))
 }
 
 // Rule: E-50.
@@ -60,11 +60,11 @@ func TestSelectionWaitsForTheFirstReplyOnANewConnection(t *testing.T) {
 	c.now.Mono += 2 * selectAny
 	m.failover.electedAt = c.now.Mono
 	m.failover.stateSince = c.now.Mono
-	require.True(t, c.informed(m, d))
+	require.True(t, c.ensureInformed(m, d))
 	m.replicas[1].link.cmd.triedAt = c.now.Mono
-	require.False(t, c.informed(m, d))
+	require.False(t, c.ensureInformed(m, d))
 	c.now.Mono += selectSome
-	require.True(t, c.informed(m, d))
+	require.True(t, c.ensureInformed(m, d))
 }
 
 // Rule: E-50.
@@ -81,8 +81,8 @@ func TestDemotionNeedsNewerInfoFromTheMaster(t *testing.T) {
 	markResponding(c, &m.instance)
 	m.infoPoll.isAwaited = false
 	m.infoPoll.isRequested = false
-	require.True(t, c.sure(m, m.infoAt-time.Millisecond))
-	require.False(t, c.sure(m, m.infoAt))
+	require.True(t, c.ensureMasterInfoSince(m, m.infoAt-time.Millisecond))
+	require.False(t, c.ensureMasterInfoSince(m, m.infoAt))
 	require.True(t, m.infoPoll.isRequested)
 }
 

@@ -8,10 +8,10 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// saySwitch tells that clients have to go elsewhere.
+// recordAndSaySwitch tells that clients have to go elsewhere.
 //
 // Rule: B-730.
-func (c *Core) saySwitch(m *master, from, to endpointText) {
+func (c *Core) recordAndSaySwitch(m *master, from, to endpointText) {
 	// Until the write is done clients know the address before, and not that of a switch they never
 	// saw.
 	m.view.from, _ = c.toldLast(m)
@@ -19,7 +19,7 @@ func (c *Core) saySwitch(m *master, from, to endpointText) {
 	c.sayAddress(eventSwitchMaster, m, from, to)
 }
 
-// saySwitchHeard is saySwitch, for an address that a peer announces, which is
+// saySwitchHeard is recordAndSaySwitch, for an address that a peer announces, which is
 // durable there. A switch of ours that has not been written yet is told no
 // more: to clients it has not happened.
 //

@@ -75,7 +75,7 @@ func (c *Core) watchPromotion(m *master) {
 		c.selectAgain(m)
 	case f.again:
 		c.promoteAlone(m)
-	case c.isLate(r) && !c.proceed(m):
+	case c.isLate(r) && !c.confirmLeadOrAbort(m):
 		r.unconfirmedPromotion = true
 	}
 }

@@ -306,7 +306,7 @@ func (c *Core) showFindings(in Request) {
 	}
 	if len(in.Args) > 2 {
 		known := false
-		if masters, known = c.namedAll(in); !known {
+		if masters, known = c.mastersOrRefuse(in); !known {
 			return
 		}
 	}

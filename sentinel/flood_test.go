@@ -126,7 +126,7 @@ func TestNoiseDropsNoScriptOfAFailover(t *testing.T) {
 	r.c.event(eventTryFailover, &m.instance, "")
 	r.c.event(eventPromotedSlave, &m.instance, "")
 	r.c.runReconfigScript(m, "leader", endpointText{"10.0.0.1", 6379}, endpointText{"10.0.0.2", 7000})
-	r.c.saySwitch(m, endpointText{"10.0.0.1", 6379}, endpointText{"10.0.0.2", 7000})
+	r.c.recordAndSaySwitch(m, endpointText{"10.0.0.1", 6379}, endpointText{"10.0.0.2", 7000})
 	noise(10 * scripts.MaxQueued)
 	waiting := func() (words []string) {
 		for _, j := range r.c.scripts.Jobs() {
@@ -146,7 +146,7 @@ func TestNoiseDropsNoScriptOfAFailover(t *testing.T) {
 	last := r.c.scripts.Jobs()[scripts.MaxQueued-1]
 	require.Equal(t, "+try-failover", last.Argv[1], "there is no room for noise")
 	for range 2 * scripts.MaxQueued {
-		r.c.saySwitch(m, endpointText{"10.0.0.1", 6379}, endpointText{"10.0.0.2", 7000})
+		r.c.recordAndSaySwitch(m, endpointText{"10.0.0.1", 6379}, endpointText{"10.0.0.2", 7000})
 	}
 	require.Len(t, r.c.scripts.Jobs(), scripts.MaxQueued)
 	for _, j := range r.c.scripts.Jobs()[scripts.MaxRunning:] {

@@ -458,13 +458,13 @@ func (c *Core) considerRole(m *master, r *replica) {
 	if c.now.Mono-r.demotedAt < demoteAgain || c.outvoted(m) || r.isNode() || r.left || r.nameUnchecked() {
 		return
 	}
-	if !c.mayRepoint(m, r) || r == m.cutOverTarget() {
+	if !c.ensureSafeToRepoint(m, r) || r == m.cutOverTarget() {
 		return
 	}
 	if r.role == replication.Master {
 		// An old master that comes back need not wait until ours is asked what it is (B-522). One that has
 		// followed may just have taken over from it (G-30).
-		if c.now.Mono < c.convertTime(m, r) || (r.followed || !c.convertsAtOnce(m, r)) && !c.sure(m, r.roleSince) {
+		if c.now.Mono < c.convertTime(m, r) || (r.followed || !c.convertsAtOnce(m, r)) && !c.ensureMasterInfoSince(m, r.roleSince) {
 			return
 		}
 		c.follow(r, m.addr)
@@ -477,7 +477,7 @@ func (c *Core) considerRole(m *master, r *replica) {
 		c.event(eventConvertToSlave, &r.instance, "")
 		return
 	}
-	if c.now.Mono < c.fixTime(m, r) || !m.leftBehind(r) && !c.sure(m, r.confSince) || c.followsAlias(m, r) {
+	if c.now.Mono < c.fixTime(m, r) || !m.leftBehind(r) && !c.ensureMasterInfoSince(m, r.confSince) || c.followsAlias(m, r) {
 		return
 	}
 	c.follow(r, m.addr)

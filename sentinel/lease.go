@@ -99,7 +99,7 @@ func (c *Core) leaseCommand(in Request) {
 		for k, name := range names {
 			if m := c.byName[string(name)]; m != nil {
 				c.noteProxyPoll(m, holder)
-				rows[k] = c.leaseRow(m, holder, serial, time.Duration(ask)*time.Millisecond)
+				rows[k] = c.grantLeaseRow(m, holder, serial, time.Duration(ask)*time.Millisecond)
 			}
 		}
 		c.reply(in.ID, resp.List(rows...)) // what it shows is on disk first (E-40)
@@ -108,8 +108,8 @@ func (c *Core) leaseCommand(in Request) {
 	c.refuse(in.ID, "ERR Invalid argument '"+echo(bad)+"' for SENTINEL LEASE")
 }
 
-// leaseRow answers for one master.
-func (c *Core) leaseRow(m *master, holder string, serial int64, ask time.Duration) resp.Value {
+// grantLeaseRow answers for one master.
+func (c *Core) grantLeaseRow(m *master, holder string, serial int64, ask time.Duration) resp.Value {
 	granted, why := c.grantLease(m, holder, serial, ask)
 	at := m.current()
 	voters := m.voters()
@@ -129,7 +129,7 @@ func (c *Core) leaseRow(m *master, holder string, serial int64, ask time.Duratio
 //
 // Rule: P-21, P-25, G-54.
 func (c *Core) grantLease(m *master, holder string, serial int64, ask time.Duration) (granted time.Duration, why refusal.Reason) {
-	l := c.leasesOf(m)
+	l := c.ensureLeases(m)
 	// A vote that has elected no leader must be settled now (P-28). Otherwise the master is reevaluated at
 	// a bounded rate, because a fleet sends hundreds of requests each second.
 	if m.ballot.Unfinished(m.configEpoch) || c.now.Mono >= l.reevaluateAt {
@@ -243,8 +243,8 @@ func (c *Core) mayBeVotedOut(m *master) bool {
 	})
 }
 
-// leasesOf are those under the name of m, which may have none yet.
-func (c *Core) leasesOf(m *master) *leases {
+// ensureLeases are those under the name of m, which may have none yet.
+func (c *Core) ensureLeases(m *master) *leases {
 	if m.leases == nil {
 		m.leases = &leases{name: m.name, of: m, holders: map[string]lease{}, wanted: never, until: never}
 		c.leases[m.name] = m.leases
@@ -311,7 +311,7 @@ func (c *Core) postponeVote(v voteRequest) bool {
 	if c.now.Mono >= c.leasedUntil(m) || v.epoch <= max(m.ballot.Epoch, m.configEpoch) || quorum.Absurd(c.epoch, v.epoch) {
 		return false
 	}
-	l := c.leasesOf(m)
+	l := c.ensureLeases(m)
 	if len(l.votes) == maxVotesWaiting {
 		c.emitNow(Respond{ID: v.id, Value: opinion(0, "*", 0)})
 		return true

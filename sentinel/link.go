@@ -177,8 +177,8 @@ func (c *Core) adopt(i *instance, l *link) {
 	c.resolveAgain(i)
 	c.restartClocks(l)
 	// Else it would be dialled as late as attempts on its former role allow (W-27).
-	c.mayDial(&l.cmd)
-	c.mayDial(&l.pub)
+	c.allowDialNow(&l.cmd)
+	c.allowDialNow(&l.pub)
 }
 
 // discard closes a link that nobody uses any more.
@@ -281,7 +281,7 @@ func (c *Core) reopen(l *link, cn *conn) {
 	c.conns[cn.id] = cn
 	// An attempt that outlives down-after would hide that the host is back.
 	timeout := min(max(l.downAfter(), 500*time.Millisecond), 5*time.Second) // W-26, R-24
-	addr, timeout = c.nextAttempt(cn, timeout)
+	addr, timeout = c.prepareDial(cn, timeout)
 	cn.local, cn.ip, cn.nameConfirmed, cn.authError = "", addr.IP, false, ""
 	// The kernel would deliver a TAKEOVER when a cut ends, long after we gave it up, and old data would win (CL-35).
 	ofShard := l.users[0].kind != kindPeer && l.users[0].of.shard != nil
@@ -439,7 +439,7 @@ func (c *Core) linkDown(in LinkDown) {
 	}
 	// Our own lack of descriptors or memory is no sign that the instance is down.
 	if in.Ours {
-		c.cannotLook(l, cn, in.Reason)
+		c.recordLocalDialError(l, cn, in.Reason)
 	}
 	if cn.triedAt == c.now.Mono && in.Reason != "" {
 		c.linkTrouble(l, cn, in.Reason)
@@ -502,12 +502,12 @@ func (c *Core) closeLink(l *link) {
 // renewLink closes both connections and opens them anew at once.
 func (c *Core) renewLink(l *link) {
 	c.closeLink(l)
-	c.mayDial(&l.cmd)
-	c.mayDial(&l.pub)
+	c.allowDialNow(&l.cmd)
+	c.allowDialNow(&l.pub)
 }
 
-// mayDial lets a connection be opened now, however lately that was tried.
-func (c *Core) mayDial(cn *conn) {
+// allowDialNow lets a connection be opened now, however lately that was tried.
+func (c *Core) allowDialNow(cn *conn) {
 	cn.triedAt = min(cn.triedAt, c.now.Mono-c.params.PingPeriod)
 	c.touch(cn.link)
 }
@@ -549,7 +549,7 @@ func (c *Core) renewCommands(l *link) {
 	c.closeConn(&l.cmd)
 	if c.now.Mono-l.renewedAt >= c.params.PingPeriod {
 		l.renewedAt = c.now.Mono
-		c.mayDial(&l.cmd)
+		c.allowDialNow(&l.cmd)
 	}
 	c.reopen(l, &l.cmd)
 }

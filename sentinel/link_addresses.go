@@ -171,9 +171,9 @@ func (i *instance) isAnotherServer(ip string) bool {
 	return another
 }
 
-// nextAttempt returns the address and the timeout with which cn is dialled. The Pub/Sub connection
+// prepareDial returns the address and the timeout with which cn is dialled. The Pub/Sub connection
 // always uses the instance's own IP.
-func (c *Core) nextAttempt(cn *conn, timeout time.Duration) (replication.Addr, time.Duration) {
+func (c *Core) prepareDial(cn *conn, timeout time.Duration) (replication.Addr, time.Duration) {
 	l := cn.link
 	addr, s := l.users[0].addr, &l.search
 	cn.alternative = false
@@ -207,7 +207,7 @@ func (c *Core) tryNextAddress(l *link, localError bool) {
 	others := len(c.alternatives(l))
 	s.next++
 	if s.next <= others {
-		c.mayDial(&l.cmd)
+		c.allowDialNow(&l.cmd)
 		return
 	}
 	s.next, s.repeated, s.rechecked = 0, others > 0, false
@@ -223,7 +223,7 @@ func (c *Core) endSearch(cn *conn) bool {
 	if mayHaveReturned && !c.announceHostnames {
 		*s = addressSearch{rechecked: true, workedIP: s.workedIP}
 		c.closeConn(cn)
-		c.mayDial(cn)
+		c.allowDialNow(cn)
 		return false
 	}
 	*s = addressSearch{workedIP: cn.ip}
@@ -232,7 +232,7 @@ func (c *Core) endSearch(cn *conn) bool {
 		c.logLine(LevelNotice, "Cannot connect to "+replication.Join(i.addr.Host, i.addr.Port)+" at "+i.addr.IP+": using its address "+cn.ip)
 		c.setIP(l, cn.ip)
 		c.closeConn(&l.pub)
-		c.mayDial(&l.pub)
+		c.allowDialNow(&l.pub)
 	}
 	i.noteReached()
 	return true

@@ -140,7 +140,7 @@ func (c *Core) considerFollowingByIP(m *master, r *replica) {
 		return
 	}
 	ip := c.replicaofHost(&r.instance, m.addr)
-	if !isLiteral(ip) || ip == r.info.MasterHost || !c.mayTouchLink(m, r) || !c.mayRedial(m, r) {
+	if !isLiteral(ip) || ip == r.info.MasterHost || !c.mayTouchLink(m, r) || !c.ensureSafeToRedial(m, r) {
 		return
 	}
 	r.demotedAt = c.now.Mono

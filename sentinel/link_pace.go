@@ -11,8 +11,8 @@ import "time"
 //
 // Rule: R-22, B-301, B-410, B-501, docs/development/architecture.md, the shell.
 
-// phase is the next part of d.
-func (c *Core) phase(d time.Duration) time.Duration {
+// takePhase is the next part of d.
+func (c *Core) takePhase(d time.Duration) time.Duration {
 	c.phases++
 	return partOf(d, c.phases)
 }
@@ -27,10 +27,10 @@ func partOf(d time.Duration, k uint64) time.Duration {
 // staggerTurns lets the next PING, INFO and hellos on a connection just
 // established come before their time, each link by another part of the period.
 func (c *Core) staggerTurns(l *link) {
-	l.early = c.phase(l.pingPeriod(c))
+	l.early = c.takePhase(l.pingPeriod(c))
 	for _, i := range l.users {
-		i.helloEarly = c.phase(c.params.PublishPeriod)
-		i.infoEarly = c.phase(c.params.InfoPeriod)
+		i.helloEarly = c.takePhase(c.params.PublishPeriod)
+		i.infoEarly = c.takePhase(c.params.InfoPeriod)
 	}
 }
 

@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// cannotLook notes that we could not even try to connect to what is behind l,
+// recordLocalDialError notes that we could not even try to connect to what is behind l,
 // for want of descriptors, ports or memory of our own. That is no sign of its
 // death: it does not become SDOWN by it, though it stays so if it was. It is
 // said at most once a minute: it concerns all instances alike.
 //
 // Rule: B-310.
 // Departs: ADR 0002.
-func (c *Core) cannotLook(l *link, cn *conn, reason string) {
+func (c *Core) recordLocalDialError(l *link, cn *conn, reason string) {
 	l.unseen = l.unseen || !cn.pubsub
 	if c.unseenTold != never && c.now.Mono-c.unseenTold < time.Minute {
 		return

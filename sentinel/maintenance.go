@@ -96,7 +96,7 @@ func (m *master) leadsFamily() bool { return m.shard == nil || m == m.shard.of.s
 //
 // Rule: G-80.
 func (c *Core) maintenanceCommand(in Request) {
-	masters, known := c.namedAll(in)
+	masters, known := c.mastersOrRefuse(in)
 	if !known {
 		return
 	}

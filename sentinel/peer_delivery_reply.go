@@ -52,7 +52,7 @@ func (w *ackWaiter) act(c *Core) {
 	for _, x := range w.awaited {
 		x.delivery.waiter = nil
 	}
-	reply := Respond{ID: w.id, Value: w.result(c)}
+	reply := Respond{ID: w.id, Value: w.logAndBuildReply(c)}
 	if w.saved {
 		reply.IfNotSaved = resp.Err(textNotSaved)
 		// The write may have failed while the peers were awaited.
@@ -63,10 +63,10 @@ func (w *ackWaiter) act(c *Core) {
 	c.emit(reply)
 }
 
-// result logs the peers that have not acknowledged, and returns the reply.
+// logAndBuildReply logs the peers that have not acknowledged, and returns the reply.
 //
 // Rule: B-442.
-func (w *ackWaiter) result(c *Core) resp.Value {
+func (w *ackWaiter) logAndBuildReply(c *Core) resp.Value {
 	var reasons []string
 	var first *delivery
 	var decisive *master // a master for which the missing peers change the outcome of maintenance

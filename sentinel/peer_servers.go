@@ -23,9 +23,9 @@ type serverQuery struct {
 	answered bool
 }
 
-// awaitsPeerServers reports whether d must wait, because the table may lack a server. It sends the
+// queryAndAwaitPeerServers reports whether d must wait, because the table may lack a server. It sends the
 // queries that are still needed.
-func (c *Core) awaitsPeerServers(m *master, d *decision) bool {
+func (c *Core) queryAndAwaitPeerServers(m *master, d *decision) bool {
 	f := &m.failover
 	comparesCopies := d.Action == bestcopy.Wait || d.Basis == bestcopy.BestAvailable
 	if !comparesCopies || f.kind.isManual() || m.ofCluster() {

@@ -61,7 +61,7 @@ func (c *Core) considerStalledLink(m *master, r *replica) {
 	if r.linkWatch.Active() && !m.infoError {
 		c.askAnew(&m.instance)
 	}
-	if repair == health.LeaveLink || !c.mayRelink(m, r, repair) {
+	if repair == health.LeaveLink || !c.ensureSafeToRelink(m, r, repair) {
 		return
 	}
 	r.linkWatch.Stop()
@@ -97,11 +97,11 @@ func (c *Core) closeLinksOfFormerIP(m *master, r *replica) {
 	c.sendGated(&m.link.cmd, pending{is: sendRelink, inst: &m.instance}, []string{m.rename("CLIENT"), "KILL", "TYPE", "slave"})
 }
 
-func (c *Core) mayRelink(m *master, r *replica, repair health.LinkRepair) bool {
+func (c *Core) ensureSafeToRelink(m *master, r *replica, repair health.LinkRepair) bool {
 	if !c.mayTouchLink(m, r) || c.leavesRelinkToPeer(m, r) {
 		return false
 	}
-	return repair == health.CloseLink || c.mayRedial(m, r)
+	return repair == health.CloseLink || c.ensureSafeToRedial(m, r)
 }
 
 // mayTouchLink reports whether this Sentinel may close the replication link of r.
@@ -117,9 +117,9 @@ func (c *Core) mayRepairLink(m *master, r *replica) bool {
 	return m.failover.state == stateNone && c.looksSane(m)
 }
 
-// mayRedial reports whether it may also send SLAVEOF, which could undo a promotion that it has not learned of.
-func (c *Core) mayRedial(m *master, r *replica) bool {
-	return !c.awaitsLeader(m) && c.confirmed(m) && c.mayRepoint(m, r)
+// ensureSafeToRedial reports whether it may also send SLAVEOF, which could undo a promotion that it has not learned of.
+func (c *Core) ensureSafeToRedial(m *master, r *replica) bool {
+	return !c.awaitsLeader(m) && c.confirmed(m) && c.ensureSafeToRepoint(m, r)
 }
 
 // leavesRelinkToPeer reports whether a peer runs on r's host, and this Sentinel does not. That peer

@@ -372,20 +372,20 @@ func (m *master) awaitsRole(in *replication.Info) bool {
 	return startedAsReplica(in) && m.wantsSync()
 }
 
-// mayRepoint reports whether this Sentinel may point r to its master. If the record is outdated,
+// ensureSafeToRepoint reports whether this Sentinel may point r to its master. If the record is outdated,
 // or never reaches a majority, that erases a member's data. A promotion that this Sentinel missed
 // has closed its connections, so a confirmation that is newer than the connection rules this out.
 //
 // Rule: SY-13.
-func (c *Core) mayRepoint(m *master, r *replica) bool {
+func (c *Core) ensureSafeToRepoint(m *master, r *replica) bool {
 	if !m.synchronous() {
 		return true
 	}
 	if m.failover.state == stateReconfSlaves {
-		return r.reportedOnThisConnection() && c.recordConfirmed(m, r.link.cmd.triedAt)
+		return r.reportedOnThisConnection() && c.ensureRecordConfirmed(m, r.link.cmd.triedAt)
 	}
 	intact := m.reportedOnThisConnection() && m.sync.record.Intact(&syncrep.Server{Info: &m.info})
-	return intact && r.reportedOnThisConnection() && c.recordConfirmed(m, max(r.roleSince, r.confSince, r.link.cmd.triedAt))
+	return intact && r.reportedOnThisConnection() && c.ensureRecordConfirmed(m, max(r.roleSince, r.confSince, r.link.cmd.triedAt))
 }
 
 // joinsImmediately reports whether r was started as a replica of no server and waits to be pointed to m.

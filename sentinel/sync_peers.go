@@ -37,7 +37,7 @@ type peerSync struct {
 //
 // Rule: SY-9, SY-14.
 func (c *Core) syncCommand(in Request) {
-	m := c.named(in)
+	m := c.masterOrRefuse(in)
 	switch {
 	case m == nil:
 	case m.shard != nil:
@@ -215,11 +215,11 @@ func (m *master) mayVoteUnderRecord(p *peer, epoch quorum.Epoch) bool {
 	return !m.synchronous() || p != nil && p.sync.request.Earns(&m.sync.record, uint64(epoch))
 }
 
-// recordConfirmed reports whether a majority has confirmed m's record since a time. If not, it
+// ensureRecordConfirmed reports whether a majority has confirmed m's record since a time. If not, it
 // asks the peers again.
 //
 // Rule: SY-13.
-func (c *Core) recordConfirmed(m *master, since time.Duration) bool {
+func (c *Core) ensureRecordConfirmed(m *master, since time.Duration) bool {
 	if !m.hasCurrentRecord() || m.ballot.Unfinished(m.configEpoch) {
 		return false
 	}

@@ -166,7 +166,7 @@ func (r *replica) rejectionAdvice() string {
 // deadline, because stepSync runs every noticePeriod.
 func (c *Core) repairRejecting(m *master) {
 	plan, now := &m.sync.repair, c.now.Mono
-	r := c.nextRepair(m)
+	r := c.planRepair(m)
 	if r == nil {
 		*plan = repairPlan{}
 		return
@@ -182,14 +182,14 @@ func (c *Core) repairRejecting(m *master) {
 		plan.startAt = now + repairDelay
 	}
 	backoff := &r.process.doubt.rejections.backoff
-	if now < plan.startAt || !backoff.Permits(now) || !c.mayRepoint(m, r) {
+	if now < plan.startAt || !backoff.Permits(now) || !c.ensureSafeToRepoint(m, r) {
 		return
 	}
 	c.forceFullSync(r, syncrep.Rejecting.Describe()+". If it rejects more, the next one waits at least "+status.Lasting(backoff.Start(now)))
 }
 
-// nextRepair returns the replica that should take a full sync, or nil. It also notes which replicas have stopped the group.
-func (c *Core) nextRepair(m *master) *replica {
+// planRepair returns the replica that should take a full sync, or nil. It also notes which replicas have stopped the group.
+func (c *Core) planRepair(m *master) *replica {
 	if !slices.ContainsFunc(m.replicas, (*replica).isRejecting) || !c.mayForceFullSync(m) {
 		return nil
 	}

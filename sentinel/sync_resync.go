@@ -131,7 +131,7 @@ func (c *Core) resyncUpgraded(m *master) {
 		case doubt.resyncAt == 0:
 			doubt.resyncAt = c.now.Mono + time.Duration(c.lowerRunIDs(m))*resyncStagger
 		}
-		if doubt.resyncAt == 0 || c.now.Mono < doubt.resyncAt || !c.mayRepoint(m, r) {
+		if doubt.resyncAt == 0 || c.now.Mono < doubt.resyncAt || !c.ensureSafeToRepoint(m, r) {
 			continue
 		}
 		doubt.resyncAt = c.now.Mono + resyncRetry
@@ -139,7 +139,7 @@ func (c *Core) resyncUpgraded(m *master) {
 	}
 }
 
-// forceFullSync needs mayRepoint. why completes a sentence about r.
+// forceFullSync needs ensureSafeToRepoint. why completes a sentence about r.
 func (c *Core) forceFullSync(r *replica, why string) {
 	m := r.of
 	c.logLine(LevelNotice, "Forcing a full sync of "+r.describe(c)+", which "+why)

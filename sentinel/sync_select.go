@@ -132,7 +132,7 @@ func (c *Core) keepMaster(m *master, servers []syncrep.Server, late bool) {
 		s.retryAt = c.now.Mono + min(syncRetry<<min(s.failures, 8), maxSyncBackoff)
 		s.failures++
 	}
-	if !c.proceed(m) {
+	if !c.confirmLeadOrAbort(m) {
 		return
 	}
 	if next.Epoch = uint64(m.failover.epoch); !next.On() && !m.synchronous() {
@@ -197,7 +197,7 @@ func (c *Core) promoteMember(m *master, servers []syncrep.Server, late bool) {
 	if risky && !late && c.awaitsSyncReply(m, servers) {
 		return
 	}
-	if !c.proceed(m) {
+	if !c.confirmLeadOrAbort(m) {
 		return
 	}
 	if !late && c.levelReplicas(m, d, servers) {
@@ -355,7 +355,7 @@ func (c *Core) recordPromotion(m *master, i *instance, a syncAttempt) {
 // finishRestore ends an attempt that promoted the server which the configuration already names.
 func (c *Core) finishRestore(m *master) {
 	a := m.failover.sync
-	if !m.reportedOnThisConnection() || m.infoSentAt < a.restoredAt || m.info.Role != replication.Master || !c.verifyPromotion(m, &m.instance) || !c.proceed(m) {
+	if !m.reportedOnThisConnection() || m.infoSentAt < a.restoredAt || m.info.Role != replication.Master || !c.verifyPromotion(m, &m.instance) || !c.confirmLeadOrAbort(m) {
 		return
 	}
 	c.confirmMaster(m)

@@ -221,7 +221,7 @@ var defects = []defect{
 		{"sentinel/failover.go", "\tc.show(m)\n", "\tc.showHeard(m)\n"},
 	}},
 	{name: "its own switch is told early", rule: "I-10", edits: []edit{
-		{"sentinel/failover_repoint.go", "c.saySwitch(m, c.text(m.addr), c.text(to))", "c.saySwitchHeard(m, c.text(to))"},
+		{"sentinel/failover_repoint.go", "c.recordAndSaySwitch(m, c.text(m.addr), c.text(to))", "c.saySwitchHeard(m, c.text(to))"},
 	}},
 	{name: "voters are kept though the disk is sick", rule: "I-14", edits: []edit{
 		{"sentinel/detect_odown.go", "if m.failover.wantsVotes() && !c.disk.stuck {", "if m.failover.wantsVotes() {"},
