@@ -6,6 +6,7 @@ import (
 	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/status"
 )
 
@@ -171,7 +172,7 @@ type (
 		Value, IfNotSaved resp.Value
 	}
 	// Emit tells an event: a log line and, unless log-only, a Pub/Sub message.
-	Emit struct{ Event Event }
+	Emit struct{ Event event.Event }
 	// Tell sends a message to those who have subscribed to exactly this channel.
 	Tell struct{ Channel, Payload string }
 	// KeepReport hands in what became of an outage or a change of a master; a

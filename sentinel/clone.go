@@ -6,6 +6,8 @@ import (
 	"maps"
 	"strconv"
 	"time"
+
+	"gosentinel/sentinel/event"
 )
 
 // clone is what is known of another process that announces our run id, as it
@@ -37,7 +39,7 @@ func (c *Core) hearOwn(payload []byte) {
 		return
 	}
 	k.toldAt = c.now.Mono
-	c.logLine(LevelWarning, fmt.Sprintf("Another process announces this Sentinel's run ID %s from %q port %q, so the two count as one voter. Give it a different sentinel myid",
+	c.logLine(event.LevelWarning, fmt.Sprintf("Another process announces this Sentinel's run ID %s from %q port %q, so the two count as one voter. Give it a different sentinel myid",
 		c.myID, ip[:min(len(ip), 64)], port[:min(len(port), 8)]))
 }
 
@@ -86,5 +88,5 @@ func (c *Core) endClone() {
 		return
 	}
 	k.lasts = false
-	c.logLine(LevelWarning, fmt.Sprintf("No other process announces this Sentinel's run ID now; the conflict lasted %d s", (k.heardAt-k.since)/time.Second))
+	c.logLine(event.LevelWarning, fmt.Sprintf("No other process announces this Sentinel's run ID now; the conflict lasted %d s", (k.heardAt-k.since)/time.Second))
 }

@@ -12,6 +12,7 @@ import (
 	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // redisCluster is a Redis Cluster that is watched: what its nodes say of it, and the
@@ -300,7 +301,7 @@ func (c *Core) recordUnusableTopology(rc *redisCluster, at replication.Addr, why
 		rc.noAnswer = who + ": " + why
 	}
 	if rc.complaints.begin(c.now.Mono, topicCluster, who+why) {
-		c.logLine(LevelWarning, "Cluster '"+rc.name+"': cannot use the topology from "+who+": "+why)
+		c.logLine(event.LevelWarning, "Cluster '"+rc.name+"': cannot use the topology from "+who+": "+why)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"gosentinel/internal/rules/health"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // This file collects the evidence that an automatic promotion in a cluster loses no more than the replication lag:
@@ -298,7 +299,7 @@ func (c *Core) unpolled(rc *redisCluster, down []*master) string {
 func (c *Core) logHold(m *master, d cluster.Decision) {
 	held := d.Row == cluster.RowUnsafe
 	if held && !m.shard.holdLogged {
-		c.logLine(LevelWarning, "Shard '"+m.name+"': automatic promotion is on hold: "+d.Because)
+		c.logLine(event.LevelWarning, "Shard '"+m.name+"': automatic promotion is on hold: "+d.Because)
 	}
 	m.shard.holdLogged = held
 }

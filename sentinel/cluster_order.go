@@ -9,6 +9,7 @@ import (
 	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/refusal"
 )
 
@@ -35,7 +36,7 @@ func (c *Core) orderNode(m *master, r *replica) bool {
 		// The migration may have begun since the poll by which the request was accepted.
 		why := c.refuseDuringMigration(m)
 		if why != "" {
-			c.abortUnelected(m, LogShardFailoverAborted, "Failover of '"+m.name+"' aborted: "+why)
+			c.abortUnelected(m, event.LogShardFailoverAborted, "Failover of '"+m.name+"' aborted: "+why)
 			return false
 		}
 		d.Because = "manual switchover"
@@ -50,8 +51,8 @@ func (c *Core) orderNode(m *master, r *replica) bool {
 		}
 	default:
 		if d = c.decide(m); d.Act == cluster.Wait {
-			c.logCoded(LevelNotice, Event{Code: LogShardFailoverAborted, Master: m.name}, "Failover of '"+m.name+"' aborted: "+d.Because)
-			c.event(eventFailoverAbortNotElected, &m.instance, "")
+			c.logCoded(event.LevelNotice, event.Event{Code: event.LogShardFailoverAborted, Master: m.name}, "Failover of '"+m.name+"' aborted: "+d.Because)
+			c.event(event.FailoverAbortNotElected, &m.instance, "")
 			c.endAttempt(m)
 			m.election.pauseUntil, m.election.long = c.now.Mono, false
 			return false
@@ -61,7 +62,7 @@ func (c *Core) orderNode(m *master, r *replica) bool {
 		cmd = append(cmd, d.Act.String())
 	}
 	c.mustLead(&r.instance)
-	c.logLine(LevelWarning, "Shard '"+m.name+"': "+strings.TrimSpace("CLUSTER FAILOVER "+d.Act.String())+" to "+r.name+": "+d.Because)
+	c.logLine(event.LevelWarning, "Shard '"+m.name+"': "+strings.TrimSpace("CLUSTER FAILOVER "+d.Act.String())+" to "+r.name+": "+d.Because)
 	c.sendNow(&r.link.cmd, pending{is: sendClusterOrder, inst: &r.instance}, cmd)
 	c.reportNodeOrder(m, r, cmd[2:]...)
 	f.sentOne, f.tookOver = true, d.Act == cluster.TakeOver
@@ -183,7 +184,7 @@ func (c *Core) confirmOwner(m *master, r *replica, epoch uint64) {
 		rc.memberToChange(at.addr).raisedAt = c.now.Mono
 	}
 	c.askAnew(&r.instance) // what it knows of then
-	c.logLine(LevelWarning, "Shard '"+m.name+"': CLUSTER BUMPEPOCH to "+c.replicaName(at.addr)+": "+r.name+" took over with an outdated epoch")
+	c.logLine(event.LevelWarning, "Shard '"+m.name+"': CLUSTER BUMPEPOCH to "+c.replicaName(at.addr)+": "+r.name+" took over with an outdated epoch")
 	c.sendNow(&at.link.cmd, pending{is: sendClusterRaise, inst: at}, []string{at.link.word("CLUSTER"), "BUMPEPOCH"})
 }
 
@@ -306,7 +307,7 @@ func (c *Core) raisedEpoch(rc *redisCluster, v resp.Value) {
 	word, number, _ := strings.Cut(v.Str, " ")
 	epoch, err := strconv.ParseUint(number, 10, 64)
 	if err != nil || word != "BUMPED" && word != "STILL" {
-		c.logLine(LevelWarning, "Cluster '"+rc.name+"': CLUSTER BUMPEPOCH was refused: "+plain(v.Str))
+		c.logLine(event.LevelWarning, "Cluster '"+rc.name+"': CLUSTER BUMPEPOCH was refused: "+plain(v.Str))
 		return
 	}
 	rc.raising.epoch = max(rc.raising.epoch, epoch)

@@ -10,6 +10,7 @@ import (
 	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // What keeps a cluster well, where operators have asked for it: masters go back to where
@@ -121,7 +122,7 @@ func (c *Core) restoreRole(rc *redisCluster) {
 		x.failures = 0
 	}
 	x.moved, x.movedAt = what, now
-	c.logCoded(LevelNotice, Event{Code: LogRoleRestore, Master: m.name, Instance: moves[0].To}, what)
+	c.logCoded(event.LevelNotice, event.Event{Code: event.LogRoleRestore, Master: m.name, Instance: moves[0].To}, what)
 	c.openReport(m, "failback") // start would give the cause "manual", although no client has asked
 	c.start(m, byHand)
 	m.failover.want = want
@@ -159,7 +160,7 @@ func (c *Core) mend(rc *redisCluster, act bool) {
 		if command[1] == "MEET" {
 			at = first
 		}
-		c.logLine(LevelNotice, "Cluster '"+rc.name+"': "+strings.Join(command, " ")+" to "+c.replicaName(at.addr))
+		c.logLine(event.LevelNotice, "Cluster '"+rc.name+"': "+strings.Join(command, " ")+" to "+c.replicaName(at.addr))
 		command[0] = at.link.word("CLUSTER")
 		c.sendNow(&at.link.cmd, pending{is: sendRest, inst: at}, command)
 	})
@@ -298,6 +299,6 @@ func (f *forgetting) act(c *Core) {
 	f.of.told.Forget(f.node)
 	f.of.view = f.of.told.View()
 	c.arrange(f.of)
-	c.logLine(LevelNotice, "Cluster '"+f.of.name+"': node "+f.node+" removed with CLUSTER FORGET")
+	c.logLine(event.LevelNotice, "Cluster '"+f.of.name+"': node "+f.node+" removed with CLUSTER FORGET")
 	c.reply(f.id, resp.OK)
 }

@@ -9,6 +9,7 @@ import (
 	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // Errors of SENTINEL MONITOR (K-2.8).
@@ -238,10 +239,10 @@ func (c *Core) simulateFailure(in Request) {
 		switch strings.ToLower(string(mode)) {
 		case "crash-after-election":
 			c.simulate |= afterElection
-			c.logLine(LevelWarning, "Failure simulation: this Sentinel will crash after being successfully elected as failover leader")
+			c.logLine(event.LevelWarning, "Failure simulation: this Sentinel will crash after being successfully elected as failover leader")
 		case "crash-after-promotion":
 			c.simulate |= afterPromotion
-			c.logLine(LevelWarning, "Failure simulation: this Sentinel will crash after promoting the selected replica to master")
+			c.logLine(event.LevelWarning, "Failure simulation: this Sentinel will crash after promoting the selected replica to master")
 		case "help":
 			c.reply(in.ID, resp.List(resp.Str("crash-after-election"), resp.Str("crash-after-promotion")))
 			return

@@ -9,6 +9,7 @@ import (
 	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/internal/wire/syntax"
+	"gosentinel/sentinel/event"
 )
 
 const textOnlyConfig = "ERR Only SENTINEL CONFIG GET <param> [<param> <param> ...]/ SET <param> <value> [<param> <value> ...] are supported."
@@ -188,7 +189,7 @@ func (c *Core) unloadable(args [][]byte) (key, value string) {
 func (c *Core) setAnnounceIP(host string) {
 	c.announceIP = host
 	if syntax.IsUnspecified(host) {
-		c.logLine(LevelWarning, syntax.UnspecifiedAnnounceIP(host))
+		c.logLine(event.LevelWarning, syntax.UnspecifiedAnnounceIP(host))
 	}
 }
 

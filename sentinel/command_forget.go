@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/refusal"
 )
 
@@ -72,7 +73,7 @@ func (c *Core) forgetReplica(in Request, host string, port []byte, force bool) {
 		c.refuse(in.ID, m.refuseForgetMember(r))
 	default:
 		m.forgetMember(r.addr)
-		c.logLine(LevelNotice, "Replica "+r.name+" of '"+m.name+"' removed by SENTINEL FORGET")
+		c.logLine(event.LevelNotice, "Replica "+r.name+" of '"+m.name+"' removed by SENTINEL FORGET")
 		c.removeReplica(m, r)
 		w := &ackWaiter{id: in.ID, saved: true, force: force}
 		c.forward(w, m, in, forwarded{kind: deliverForgetReplica, replica: r.addr})
@@ -119,7 +120,7 @@ func (c *Core) forgetSentinel(in Request, id string, force bool) {
 	}
 	w := &ackWaiter{id: in.ID, saved: true, force: force}
 	for _, p := range gone {
-		c.logLine(LevelNotice, "Sentinel "+p.runID+" of '"+p.of.name+"' removed by SENTINEL FORGET")
+		c.logLine(event.LevelNotice, "Sentinel "+p.runID+" of '"+p.of.name+"' removed by SENTINEL FORGET")
 		c.removePeer(p)
 		c.forward(w, p.of, in, forwarded{kind: deliverForgetSentinel, runID: id})
 	}
@@ -154,12 +155,12 @@ func (c *Core) recallReplicas(m *master) {
 	known := len(m.replicas)
 	for _, at := range forgotten {
 		if m.findReplica(at) == nil && !at.Same(m.addr) && len(m.replicas) < maxReplicas {
-			c.event(eventSlave, &c.newReplica(m, at).instance, "")
+			c.event(event.Slave, &c.newReplica(m, at).instance, "")
 		}
 	}
 	if len(m.replicas) > known {
 		c.changeMaster(m)
-		c.logLine(LevelWarning, "RESET of '"+m.name+"': the master is not responding, so its known replicas were kept")
+		c.logLine(event.LevelWarning, "RESET of '"+m.name+"': the master is not responding, so its known replicas were kept")
 	}
 }
 

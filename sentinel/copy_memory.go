@@ -10,6 +10,7 @@ import (
 	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // This file turns INFO replies into what a Sentinel remembers about a group's data.
@@ -414,7 +415,7 @@ func (c *Core) loadHistory(m *master) {
 	history, address, err := bestcopy.ParseHistory(m.options.DataHistory)
 	m.options.DataHistory = ""
 	if err != nil {
-		c.logLine(LevelWarning, fmt.Sprintf("Ignoring the saved data-history of '%s': %s", m.name, err))
+		c.logLine(event.LevelWarning, fmt.Sprintf("Ignoring the saved data-history of '%s': %s", m.name, err))
 	}
 	if address == c.replicaName(m.addr) {
 		m.copies.history, m.copies.keysAt = history, c.now.Mono

@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // A replica synchronizes with whatever starts at its master's address. While a decision is
@@ -32,12 +33,12 @@ func (c *Core) protect(m *master, d *decision) {
 	}
 	for _, k := range servers {
 		if c.mayDetach(d.server(k)) {
-			c.detach(d.server(k), LevelWarning, "a full sync cannot replace the best copy")
+			c.detach(d.server(k), event.LevelWarning, "a full sync cannot replace the best copy")
 		}
 	}
 }
 
-func (c *Core) detach(i *instance, level Level, purpose string) {
+func (c *Core) detach(i *instance, level event.Level, purpose string) {
 	c.logLine(level, fmt.Sprintf("Detaching %s from replication until the failover is decided, so that %s", i.describe(c), purpose))
 	c.sendNow(&i.link.cmd, pending{is: sendRest, inst: i}, replication.Detach(i.of.rename))
 	i.detachedAt = max(c.now.Mono, 1)
@@ -132,7 +133,7 @@ func (c *Core) reattach(r *replica, reply sendKind, occasion string) bool {
 	case r.link.full():
 		return false
 	}
-	c.logLine(LevelNotice, "Reattaching "+r.describe(c)+" before "+occasion)
+	c.logLine(event.LevelNotice, "Reattaching "+r.describe(c)+" before "+occasion)
 	slaveof := replication.Alone(c.commands(&r.instance, &order{to: r.of.current()}))[0]
 	send := c.sendNow
 	if c.promotionUnpublished(r.of) {

@@ -10,6 +10,7 @@ import (
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/status"
 )
 
@@ -73,11 +74,11 @@ func (c *Core) recordLoss(m *master, d *decision) {
 		}
 	case d.Loss != "":
 		memory.lossText, memory.lossAt, memory.lossAgreed = d.Loss, max(c.now.Mono, 1), false
-		c.logLine(LevelWarning, m.describe(c)+" "+d.Loss)
+		c.logLine(event.LevelWarning, m.describe(c)+" "+d.Loss)
 		m.eachInstance(func(i *instance) { c.touch(i) }) // servers are queried more often
 	case d.Doubt != "" && !d.Comparing && memory.doubtText == "":
 		memory.doubtText, memory.doubtAt = d.Doubt+". That does not justify a failover, so it stays the master", c.now.Mono
-		c.logLine(LevelWarning, m.describe(c)+" "+memory.doubtText)
+		c.logLine(event.LevelWarning, m.describe(c)+" "+memory.doubtText)
 	}
 }
 
@@ -126,7 +127,7 @@ func (m *master) copiesDue() time.Duration {
 func (c *Core) acceptRestart(m *master) {
 	memory := &m.copies
 	if memory.unfit {
-		c.logLine(LevelWarning, "Accepting the restart of "+m.describe(c)+": no better copy could be promoted in time, so its replicas will copy its data")
+		c.logLine(event.LevelWarning, "Accepting the restart of "+m.describe(c)+": no better copy could be promoted in time, so its replicas will copy its data")
 	}
 	if memory.lossAt != 0 {
 		memory.lossText += ". It was not replaced, so a full sync overwrites that copy"
@@ -156,7 +157,7 @@ func (c *Core) logWait(m *master, d *decision) {
 	if !d.AwaitsMaster {
 		text += ". Run SENTINEL FAILOVER to promote it now"
 	}
-	c.logLine(LevelWarning, text)
+	c.logLine(event.LevelWarning, text)
 }
 
 // waitText says why d is Wait and for how long, or returns "" if no server could be promoted anyway.

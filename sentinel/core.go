@@ -7,6 +7,7 @@ import (
 	"gosentinel/internal/base/invariant"
 	"gosentinel/internal/base/rng"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/deadlines"
 	"gosentinel/sentinel/internal/periods"
 	"gosentinel/sentinel/status"
@@ -187,7 +188,7 @@ func (c *Core) Start() []Effect {
 		c.change()
 		c.idSeq = c.seq
 	}
-	c.logLine(LevelNotice, "Sentinel ID is "+c.myID)
+	c.logLine(event.LevelNotice, "Sentinel ID is "+c.myID)
 	for _, m := range c.masters {
 		c.show(m)
 		c.announceMonitor(m)

@@ -6,6 +6,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/status"
 )
 
@@ -72,7 +73,7 @@ func (c *Core) removeUndeclaredServer(m *master) {
 		default:
 			continue
 		}
-		c.logLine(LevelNotice, "Replica "+r.name+" of '"+m.name+"' removed: "+reason)
+		c.logLine(event.LevelNotice, "Replica "+r.name+" of '"+m.name+"' removed: "+reason)
 		c.removeReplica(m, r)
 		return
 	}
@@ -91,7 +92,7 @@ func (c *Core) removeUndeclaredPeer(m *master, isSettled bool) {
 		default:
 			continue
 		}
-		c.logLine(LevelNotice, "Sentinel "+p.runID+" of '"+m.name+"' removed: it is down and "+reason)
+		c.logLine(event.LevelNotice, "Sentinel "+p.runID+" of '"+m.name+"' removed: it is down and "+reason)
 		c.removePeer(p)
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // downTime is when i is subjectively down as things stand, farAway if it is well.
@@ -55,13 +56,13 @@ func (c *Core) judgeDown(i *instance) {
 	c.touch(i.link) // how soon it is dialled again depends on it (G-52)
 	if down {
 		i.sdownSince = c.now.Mono
-		c.event(eventSDown, i, "")
+		c.event(event.SDown, i, "")
 	} else {
 		i.killSent = false
 		// Back as a master, say, that it is no more: that is to be seen now, not in ten seconds
 		// (W-12).
 		c.askAnew(i)
-		c.event(eventSDownEnd, i, "")
+		c.event(event.SDownEnd, i, "")
 	}
 	if down {
 		c.renewSilentLink(i)
@@ -82,7 +83,7 @@ func (c *Core) judgeDown(i *instance) {
 func (c *Core) masterWentDown(m *master) {
 	_, evidence := c.hostEvidence(m)
 	if evidence != "" {
-		c.logLine(LevelNotice, m.describe(c)+" is SDOWN: "+evidence)
+		c.logLine(event.LevelNotice, m.describe(c)+" is SDOWN: "+evidence)
 	}
 	for _, p := range m.peers {
 		p.answered, p.askStep, p.askedAt = false, 0, never

@@ -3,6 +3,8 @@ package sentinel
 import (
 	"fmt"
 	"time"
+
+	"gosentinel/sentinel/event"
 )
 
 // sleepMin is the least time asleep, or jump of the wall clock, that makes what
@@ -46,7 +48,7 @@ func (c *Core) checkWallClock(from Stamp, in Input) {
 		return // it says how long that was
 	}
 	if jump.Abs() > c.params.TiltTrigger {
-		c.logLine(LevelWarning, fmt.Sprintf("The system clock jumped by %d ms; timeouts use the monotonic clock and are not affected", jump.Milliseconds()))
+		c.logLine(event.LevelWarning, fmt.Sprintf("The system clock jumped by %d ms; timeouts use the monotonic clock and are not affected", jump.Milliseconds()))
 	}
 	// A clock that was set back while the machine slept hides how long that was.
 	if jump.Abs() > sleepMin {

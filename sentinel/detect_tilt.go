@@ -3,6 +3,8 @@ package sentinel
 import (
 	"fmt"
 	"time"
+
+	"gosentinel/sentinel/event"
 )
 
 // stallMin is how much later than asked for a step must come to count as a
@@ -33,7 +35,7 @@ func (c *Core) checkStall() {
 	if c.tilt && c.now.Mono-c.tiltAt >= c.params.TiltPeriod {
 		c.tilt = false
 		c.counts.TiltTime += c.now.Mono - c.tiltAt
-		c.say(eventTiltEnd, Event{Payload: "#tilt mode exited"}, nil)
+		c.say(event.TiltEnd, event.Event{Payload: "#tilt mode exited"}, nil)
 		for _, m := range c.masters {
 			c.postponed(m)
 		}
@@ -50,8 +52,8 @@ func (c *Core) enterTilt(why string) {
 	}
 	c.tilt, c.tiltAt, c.lastTick, c.lateTick = true, c.now.Mono, c.now.Mono, c.now.Mono
 	c.tilts++
-	c.say(eventTilt, Event{Payload: "#tilt mode entered"}, nil)
-	c.logLine(LevelWarning, "TILT because "+why)
+	c.say(event.Tilt, event.Event{Payload: "#tilt mode entered"}, nil)
+	c.logLine(event.LevelWarning, "TILT because "+why)
 }
 
 // postponed lets a manual failover that waits for its votes begin at the end of

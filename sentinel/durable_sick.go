@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/event"
 )
 
 // sickAfter is how long one write may be under way before its disk counts as
@@ -118,7 +119,7 @@ func (c *Core) checkDisk() {
 
 // warnNow writes a warning to the log, whatever is not on disk yet.
 func (c *Core) warnNow(text string) {
-	c.emitNow(Emit{Event{Payload: text, Level: LevelWarning, LogOnly: true}})
+	c.emitNow(Emit{event.Event{Payload: text, Level: event.LevelWarning, LogOnly: true}})
 }
 
 // diagnostics are the commands that change nothing, and on whose replies no vote or lease depends.

@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/internal/base/invariant"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/event"
 )
 
 // election is what a Sentinel remembers between its attempts to lead a
@@ -110,7 +111,7 @@ func (c *Core) warnIfOutOfEpochs(m *master) bool {
 	}
 	if !c.toldEpochs {
 		c.toldEpochs = true
-		c.logLine(LevelWarning, "The current epoch is at its maximum, so NO FAILOVER is possible. Stop all Sentinels, "+
+		c.logLine(event.LevelWarning, "The current epoch is at its maximum, so NO FAILOVER is possible. Stop all Sentinels, "+
 			"set current-epoch, config-epoch and leader-epoch to the same small values in each configuration file, and restart them")
 	}
 	return true
@@ -140,7 +141,7 @@ func (c *Core) tellPause(m *master) {
 	}
 	e.told = e.pauseUntil
 	until := time.UnixMilli(c.now.Wall + (e.pauseUntil - c.now.Mono).Milliseconds()).In(time.FixedZone("", c.now.Zone))
-	c.logLine(LevelNotice, "Next failover delay: I will not start a failover before "+until.Format(time.ANSIC))
+	c.logLine(event.LevelNotice, "Next failover delay: I will not start a failover before "+until.Format(time.ANSIC))
 }
 
 // usable is the number of Sentinels that are not down and may vote, ourselves
@@ -236,8 +237,8 @@ func (c *Core) start(m *master, kind failoverKind) {
 		c.snapshotFollowers(m)
 	}
 	m.failover = failover{state: stateWaitStart, epoch: epoch, startedAt: c.now.Mono, stateSince: c.now.Mono, kind: kind}
-	c.sayEpoch(eventNewEpoch, epoch, m)
-	c.event(eventTryFailover, &m.instance, "")
+	c.sayEpoch(event.NewEpoch, epoch, m)
+	c.event(event.TryFailover, &m.instance, "")
 	c.standForVotes(m)
 }
 
@@ -369,7 +370,7 @@ func (c *Core) countVotes(m *master) {
 		c.outOfTime(m)
 	case over:
 		c.counts.ElectionsExpired++
-		c.event(eventFailoverAbortNotElected, &m.instance, "")
+		c.event(event.FailoverAbortNotElected, &m.instance, "")
 		c.attemptFailed(m, m.timing(c).ExpiredPause(m.election.expired, m.hasOriginal()))
 		m.election.expired++
 	}
@@ -408,7 +409,7 @@ func (c *Core) lostElection(m *master) {
 	for _, p := range m.peers {
 		held = held || p.voteReply.kind == quorum.VoteWithheld
 	}
-	c.event(eventFailoverAbortNotElected, &m.instance, "")
+	c.event(event.FailoverAbortNotElected, &m.instance, "")
 	c.endAttempt(m)
 	e := &m.election
 	e.lost++

@@ -5,6 +5,7 @@ import (
 
 	"gosentinel/internal/base/invariant"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/event"
 )
 
 // epochEvery is the least time between two adoptions of a current epoch that is
@@ -78,7 +79,7 @@ func (c *Core) adoptEpoch(e quorum.Epoch, m *master) {
 	}
 	c.epoch = e
 	c.change()
-	c.sayEpoch(eventNewEpochHeard, e, m)
+	c.sayEpoch(event.NewEpochHeard, e, m)
 }
 
 // lastEpoch is the newest that was heard of, or that we have voted for m in: a file

@@ -5,6 +5,7 @@ import (
 
 	"gosentinel/internal/base/invariant"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/event"
 )
 
 // vote answers a request for our vote and records what follows from it.
@@ -73,7 +74,7 @@ func (c *Core) yield(m *master, candidate quorum.RunID) {
 		return
 	}
 	c.counts.ElectionsYielded++
-	c.event(eventFailoverAbortNotElected, &m.instance, "")
+	c.event(event.FailoverAbortNotElected, &m.instance, "")
 	c.endAttempt(m)
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/scripts"
 )
 
@@ -17,14 +18,14 @@ const maxPayload = 1023
 // event tells an event about i: its description, then extra.
 //
 // Rule: B-901, B-903.
-func (c *Core) event(t eventType, i *instance, extra string) {
+func (c *Core) event(t event.Type, i *instance, extra string) {
 	c.say(t, c.about(i, extra), i.of)
 }
 
 // about is what an event about i tells.
-func (c *Core) about(i *instance, extra string) Event {
+func (c *Core) about(i *instance, extra string) event.Event {
 	at := c.text(i.addr)
-	e := Event{Payload: i.describe(c) + extra, Master: i.of.name, Kind: i.kind.String(), Instance: replication.Join(at.host, at.port)}
+	e := event.Event{Payload: i.describe(c) + extra, Master: i.of.name, Kind: i.kind.String(), Instance: replication.Join(at.host, at.port)}
 	if i.kind == kindPeer {
 		e.RunID = i.name
 	}
@@ -32,21 +33,21 @@ func (c *Core) about(i *instance, extra string) Event {
 }
 
 // sayEpoch tells of a new current epoch.
-func (c *Core) sayEpoch(t eventType, epoch quorum.Epoch, m *master) {
-	c.say(t, Event{Payload: strconv.FormatUint(uint64(epoch), 10), Epoch: uint64(epoch)}, m)
+func (c *Core) sayEpoch(t event.Type, epoch quorum.Epoch, m *master) {
+	c.say(t, event.Event{Payload: strconv.FormatUint(uint64(epoch), 10), Epoch: uint64(epoch)}, m)
 }
 
 // sayVote tells of a vote of ours.
 func (c *Core) sayVote(m *master, candidate quorum.RunID, epoch quorum.Epoch) {
-	c.say(eventVoteForLeader, Event{
+	c.say(event.VoteForLeader, event.Event{
 		Payload: string(candidate) + " " + strconv.FormatUint(uint64(epoch), 10),
 		RunID:   string(candidate), Epoch: uint64(epoch),
 	}, m)
 }
 
 // sayAddress tells clients where the master is from now on.
-func (c *Core) sayAddress(t eventType, m *master, from, to endpointText) {
-	c.say(t, Event{
+func (c *Core) sayAddress(t event.Type, m *master, from, to endpointText) {
+	c.say(t, event.Event{
 		Payload: fmt.Sprintf("%s %s %d %s %d", m.name, from.host, from.port, to.host, to.port),
 		Master:  m.name, Kind: kindMaster.String(), Instance: replication.Join(to.host, to.port),
 	}, m)
@@ -56,11 +57,10 @@ func (c *Core) sayAddress(t eventType, m *master, from, to endpointText) {
 // nil, is the master it is tied to, whose notification script hears of warnings.
 //
 // Rule: B-901, B-920, E-40.
-func (c *Core) say(t eventType, e Event, m *master) {
-	row := &events[t]
-	e.Name, e.Level, e.LogOnly = row.name, row.level, row.level == LevelDebug
+func (c *Core) say(t event.Type, e event.Event, m *master) {
+	e.Name, e.Level, e.LogOnly = t.Name(), t.Level(), t.Level() == event.LevelDebug
 	e.Payload = e.Payload[:min(len(e.Payload), maxPayload)]
-	if row.gate == gateOpen || row.gate == gateAddress && m.view.seq <= c.durableSeq {
+	if t.Gate() == event.GateOpen || t.Gate() == event.GateAddress && m.view.seq <= c.durableSeq {
 		c.emitNow(Emit{e})
 	} else {
 		c.emit(Emit{e})
@@ -68,18 +68,31 @@ func (c *Core) say(t eventType, e Event, m *master) {
 	if m != nil {
 		c.report(t, &e, m)
 	}
-	if e.Level == LevelWarning && m != nil && m.options.NotificationScript != "" {
+	if e.Level == event.LevelWarning && m != nil && m.options.NotificationScript != "" {
 		c.notify(t, &e, m)
 	}
 }
 
+// notificationRank returns the priority of an event's notification script in a full queue.
+//
+// Rule: B-923.
+func notificationRank(t event.Type) scripts.Rank {
+	switch {
+	case t.IsSwitch():
+		return scripts.MasterSwitch
+	case t.IsFailoverStep():
+		return scripts.FailoverStep
+	}
+	return scripts.Observation
+}
+
 // logLine writes a line to the log only.
-func (c *Core) logLine(level Level, text string) {
-	c.emit(Emit{Event{Payload: text, Level: level, LogOnly: true}})
+func (c *Core) logLine(level event.Level, text string) {
+	c.emit(Emit{event.Event{Payload: text, Level: level, LogOnly: true}})
 }
 
 // logCoded is logLine for a line that has a code. e holds the code and its related fields.
-func (c *Core) logCoded(level Level, e Event, text string) {
+func (c *Core) logCoded(level event.Level, e event.Event, text string) {
 	e.Payload, e.Level, e.LogOnly = text, level, true
 	c.emit(Emit{e})
 	c.reportLoss(&e)

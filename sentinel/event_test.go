@@ -9,7 +9,7 @@ import (
 
 	"gosentinel/internal/testkit/sim"
 	"gosentinel/replication"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 )
 
 // The forms of payloads; those of instances may go on with more.
@@ -22,42 +22,42 @@ var (
 
 // codedLines are the log lines that must carry a code, because the simulator's checkers depend on it.
 var codedLines = []struct {
-	code sentinel.LogCode
+	code event.LogCode
 	form *regexp.Regexp
 }{
-	{sentinel.LogManualFailover, regexp.MustCompile(`^Executing user requested FAILOVER of '(.*)'$`)},
-	{sentinel.LogRoleRestore, regexp.MustCompile(`^Moving the master of '(.*)' from \S+ to (\S+) `)},
-	{sentinel.LogFailback, regexp.MustCompile(`^Starting a failback of '(.*)' to `)},
-	{sentinel.LogDiskSwitchover, regexp.MustCompile(`^Starting a coordinated failover of '(.*)', because the disk `)},
-	{sentinel.LogFailoverForced, regexp.MustCompile(`^Failover of '(.*)' is forced in epoch (\d+) `)},
-	{sentinel.LogMasterRecovered, regexp.MustCompile(`^Failover of '(.*)' aborted: the master is responding again$`)},
-	{sentinel.LogShardFailoverAborted, regexp.MustCompile(`^Failover of '(.*?)' aborted: `)},
-	{sentinel.LogSyncLossAccepted, regexp.MustCompile(`^Failover of '(.*?)' (?:with FORCE|after wait-for-best-copy) promotes `)},
-	{sentinel.LogBestCopyPromoted, regexp.MustCompile(`^(?:Failover of '.*?'|SENTINEL FAILOVER) is promoting (?:slave .* @|master) (\S+) \S+ \d+, the best available copy`)},
-	{sentinel.LogSyncColdStart, regexp.MustCompile(`^(?:All|\d+ of the \d+) members of '(.*?)' have restarted`)},
+	{event.LogManualFailover, regexp.MustCompile(`^Executing user requested FAILOVER of '(.*)'$`)},
+	{event.LogRoleRestore, regexp.MustCompile(`^Moving the master of '(.*)' from \S+ to (\S+) `)},
+	{event.LogFailback, regexp.MustCompile(`^Starting a failback of '(.*)' to `)},
+	{event.LogDiskSwitchover, regexp.MustCompile(`^Starting a coordinated failover of '(.*)', because the disk `)},
+	{event.LogFailoverForced, regexp.MustCompile(`^Failover of '(.*)' is forced in epoch (\d+) `)},
+	{event.LogMasterRecovered, regexp.MustCompile(`^Failover of '(.*)' aborted: the master is responding again$`)},
+	{event.LogShardFailoverAborted, regexp.MustCompile(`^Failover of '(.*?)' aborted: `)},
+	{event.LogSyncLossAccepted, regexp.MustCompile(`^Failover of '(.*?)' (?:with FORCE|after wait-for-best-copy) promotes `)},
+	{event.LogBestCopyPromoted, regexp.MustCompile(`^(?:Failover of '.*?'|SENTINEL FAILOVER) is promoting (?:slave .* @|master) (\S+) \S+ \d+, the best available copy`)},
+	{event.LogSyncColdStart, regexp.MustCompile(`^(?:All|\d+ of the \d+) members of '(.*?)' have restarted`)},
 }
 
 // parsed is an event with the fields that its payload gives.
 //
 // Rule: B-903, behaviour.md 9.2.
-func parsed(t *testing.T, e sentinel.Event) sentinel.Event {
+func parsed(t *testing.T, e event.Event) event.Event {
 	number := func(text string) int {
 		n, err := strconv.Atoi(text)
 		require.NoError(t, err)
 		return n
 	}
-	p := sentinel.Event{Name: e.Name, Payload: e.Payload, Level: e.Level, LogOnly: e.LogOnly}
+	p := event.Event{Name: e.Name, Payload: e.Payload, Level: e.Level, LogOnly: e.LogOnly}
 	switch e.Name {
 	case "":
 		for _, line := range codedLines {
 			if f := line.form.FindStringSubmatch(e.Payload); f != nil {
 				p.Code, p.Master = line.code, f[1]
 				switch line.code {
-				case sentinel.LogRoleRestore:
+				case event.LogRoleRestore:
 					p.Instance = f[2]
-				case sentinel.LogFailoverForced:
+				case event.LogFailoverForced:
 					p.Epoch = uint64(number(f[2]))
-				case sentinel.LogSyncLossAccepted, sentinel.LogSyncColdStart, sentinel.LogBestCopyPromoted:
+				case event.LogSyncLossAccepted, event.LogSyncColdStart, event.LogBestCopyPromoted:
 					require.NotZero(t, e.Epoch) // the text does not have it
 					p.Epoch = e.Epoch
 				}

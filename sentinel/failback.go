@@ -12,6 +12,7 @@ import (
 	"gosentinel/internal/wire/reply"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
 )
@@ -188,7 +189,7 @@ func (c *Core) startFailback(p *preparation, obstacle refusal.Reason) {
 	}
 	m.failback.attempts = min(m.failback.attempts+1, failback.MaxAttempts)
 	by, _ := c.outranksMaster(target)
-	c.logCoded(LevelNotice, Event{Code: LogFailback, Master: m.name},
+	c.logCoded(event.LevelNotice, event.Event{Code: event.LogFailback, Master: m.name},
 		fmt.Sprintf("Starting a failback of '%s' to %s, which ranks above the master by %s", m.name, target.name, by))
 	p.want.timeout = p.usualTimeout(target)
 	c.startRequested(m, p.want)

@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // failoverState is how far a failover has come.
@@ -177,10 +178,10 @@ func (c *Core) elected(m *master) {
 	m.election.lost = 0
 	f.electedAt = c.now.Mono
 	c.counts.ElectionsWon++
-	c.event(eventElectedLeader, &m.instance, "")
+	c.event(event.ElectedLeader, &m.instance, "")
 	c.simulateCrash(afterElection)
 	c.enter(m, stateSelectSlave)
-	c.event(eventFailoverStateSelectSlave, &m.instance, "")
+	c.event(event.FailoverStateSelectSlave, &m.instance, "")
 	for _, r := range m.replicas {
 		// INFO since our SDOWN is fresh enough for an ordinary choice (E-50). In these cases a role
 		// decides, and that has to be newer than the election (E-54, E-80 to E-82).
@@ -266,7 +267,7 @@ func (c *Core) confirmLeadOrAbort(m *master) bool {
 	case leads:
 		return true
 	case superseded:
-		c.event(eventFailoverAbortNotElected, &m.instance, "")
+		c.event(event.FailoverAbortNotElected, &m.instance, "")
 		c.endAttempt(m)
 		// Another was first. That is no failure of ours, and costs no pause and no rank.
 		m.election.pauseUntil, m.election.long = c.now.Mono, false
@@ -280,7 +281,7 @@ func (c *Core) confirmLeadOrAbort(m *master) bool {
 //
 // Rule: E-34.
 func (c *Core) outOfTime(m *master) {
-	c.event(eventFailoverAbortNotElected, &m.instance, "")
+	c.event(event.FailoverAbortNotElected, &m.instance, "")
 	c.endAttempt(m)
 	c.markFailed(m, c.self())
 	m.election.pauseUntil, m.election.long = c.now.Mono+time.Second, false
@@ -325,8 +326,8 @@ func (c *Core) recovered(m *master) bool {
 func (c *Core) spare(m *master) {
 	e := &m.election
 	invariant.That(m.failover.promoted == nil, "E-34", "aborting the failover of %s while a replica is being promoted", m.name)
-	c.logCoded(LevelWarning, Event{Code: LogMasterRecovered, Master: m.name}, "Failover of '"+m.name+"' aborted: the master is responding again")
-	c.event(eventFailoverAbortNotElected, &m.instance, "")
+	c.logCoded(event.LevelWarning, event.Event{Code: event.LogMasterRecovered, Master: m.name}, "Failover of '"+m.name+"' aborted: the master is responding again")
+	c.event(event.FailoverAbortNotElected, &m.instance, "")
 	c.withdrawPromotions(m)
 	c.endAttempt(m)
 	// The span counts from the first of the three, so that a master that flaps is replaced in it.
@@ -346,11 +347,11 @@ func (c *Core) choose(m *master, r *replica) {
 	invariant.That(r.connected() && !r.sdown, "B-711", "selected %s, which is unreachable", r.name)
 	invariant.That(r.info.Priority != 0 || r.role == replication.Master, "B-711", "selected %s, which has priority 0", r.name)
 	c.logShortfall(m, r)
-	c.event(eventSelectedSlave, &r.instance, "")
+	c.event(event.SelectedSlave, &r.instance, "")
 	r.promoted = true
 	f.promoted = r
 	c.enter(m, stateSendNoOne)
-	c.event(eventFailoverStateSendSlaveofNoone, &r.instance, "")
+	c.event(event.FailoverStateSendSlaveofNoone, &r.instance, "")
 	c.touch(&m.node)
 }
 
@@ -399,7 +400,7 @@ func (c *Core) sendNoOne(m *master) {
 	r.infoPoll.request()
 	c.touch(&r.instance)
 	c.enter(m, stateWaitPromotion)
-	c.event(eventFailoverStateWaitPromotion, &r.instance, "")
+	c.event(event.FailoverStateWaitPromotion, &r.instance, "")
 }
 
 // considerPromotion ends the wait when the chosen replica's INFO, asked for
@@ -449,7 +450,7 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 		return
 	}
 	if f.kind.coordinates() || f.handing.saving {
-		c.logLine(LevelNotice, fmt.Sprintf("Coordinated failover of '%s': switchover completed in %d ms", m.name, ms(c.now.Mono-f.handing.since)))
+		c.logLine(event.LevelNotice, fmt.Sprintf("Coordinated failover of '%s': switchover completed in %d ms", m.name, ms(c.now.Mono-f.handing.since)))
 		m.info.Failover, m.infoAnew = replication.NoFailover, true // there is nothing to be ended before it is told to follow (G-35)
 	}
 	c.tookOver(m, r)
@@ -464,9 +465,9 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 	// From here on the promotion is told, but each word of it waits for the write.
 	c.awaitWrite(m) // what the voters are asked, and when, is another matter once it is on disk
 	c.show(m)
-	c.event(eventPromotedSlave, &r.instance, "")
+	c.event(event.PromotedSlave, &r.instance, "")
 	c.simulateCrash(afterPromotion)
-	c.event(eventFailoverStateReconfSlaves, &m.instance, "")
+	c.event(event.FailoverStateReconfSlaves, &m.instance, "")
 	c.runReconfigScript(m, "leader", c.text(m.addr), c.text(r.addr))
 	m.failover.demoteLater = m.synchronous() // a hello would wait for the pause, and the demotion behind it
 	c.helloAll(m)

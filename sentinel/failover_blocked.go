@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/internal/rules/blocked"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/event"
 )
 
 // A coordinated failover disconnects the clients that wait in a blocking command, because the role
@@ -93,6 +94,6 @@ func (c *Core) disconnectUnlisted(m *master, reason string) {
 	}
 	b.woken = m.info.Clients
 	b.disconnect = [][]string{{m.rename("CLIENT"), "KILL", "TYPE", "normal"}}
-	c.logLine(LevelWarning, fmt.Sprintf("Coordinated failover of '%s' disconnects all clients before the role change, not only the blocked ones, "+
+	c.logLine(event.LevelWarning, fmt.Sprintf("Coordinated failover of '%s' disconnects all clients before the role change, not only the blocked ones, "+
 		"so writers may get -READONLY: %s", m.name, reason))
 }

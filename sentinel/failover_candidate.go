@@ -3,6 +3,8 @@ package sentinel
 import (
 	"slices"
 	"time"
+
+	"gosentinel/sentinel/event"
 )
 
 // As a network outage begins, a replica's INFO is still recent although the replica is already unreachable.
@@ -47,7 +49,7 @@ func (c *Core) awaitCandidate(m *master) bool {
 			c.confirmLeadOrAbort(m) // ends the attempt if another leader has taken over
 			return true
 		}
-		c.logLine(LevelWarning, "Not promoted: "+r.describe(c)+": it has not replied within failover-timeout")
+		c.logLine(event.LevelWarning, "Not promoted: "+r.describe(c)+": it has not replied within failover-timeout")
 		c.noGoodReplica(m)
 		return true
 	}

@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/internal/base/plural"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/refusal"
 )
 
@@ -87,7 +88,7 @@ func (c *Core) awaitCatchUp(m *master) bool {
 		c.pollCatchUp(m, r)
 		return true
 	case gone != refusal.NoExcuse && f.want.to.Port == 0 && c.anyCaughtUp(m):
-		c.logLine(LevelNotice, fmt.Sprintf("Not promoted: %s: it is %s behind, and another replica has caught up", r.describe(c), plural.Count(int(w.target.Missing(&r.info)), "byte")))
+		c.logLine(event.LevelNotice, fmt.Sprintf("Not promoted: %s: it is %s behind, and another replica has caught up", r.describe(c), plural.Count(int(w.target.Missing(&r.info)), "byte")))
 		r.tried = true
 		return c.awaitCatchUp(m)
 	case gone != refusal.NoExcuse:
@@ -95,10 +96,10 @@ func (c *Core) awaitCatchUp(m *master) bool {
 	case f.want.force:
 		w.excuse = refusal.Forced
 	default:
-		c.logLine(LevelWarning, fmt.Sprintf("Failover of '%s' aborted after %d ms, the master is unchanged: %s. "+
+		c.logLine(event.LevelWarning, fmt.Sprintf("Failover of '%s' aborted after %d ms, the master is unchanged: %s. "+
 			"Retry when replication has recovered, select another replica with TO, or add FORCE to accept the loss",
 			m.name, ms(c.now.Mono-f.stateSince), w.shortfall(r)))
-		c.event(eventFailoverAbortSlaveTimeout, &m.instance, "")
+		c.event(event.FailoverAbortSlaveTimeout, &m.instance, "")
 		// The Sentinels confirm the master at once, which releases the writers (P-28).
 		c.endAttempt(m)
 		return true
@@ -165,6 +166,6 @@ func (w *catchUp) shortfall(r *replica) string {
 // Rule: G-28, G-29.
 func (c *Core) logShortfall(m *master, r *replica) {
 	if w := &m.failover.catchUp; w.excuse != refusal.NoExcuse && w.target.Missing(&r.info) > 0 {
-		c.logLine(LevelWarning, fmt.Sprintf("Failover of '%s' continues because %s: %s", m.name, w.excuse, w.shortfall(r)))
+		c.logLine(event.LevelWarning, fmt.Sprintf("Failover of '%s' continues because %s: %s", m.name, w.excuse, w.shortfall(r)))
 	}
 }

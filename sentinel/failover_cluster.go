@@ -1,6 +1,10 @@
 package sentinel
 
-import "time"
+import (
+	"time"
+
+	"gosentinel/sentinel/event"
+)
 
 // A node of a Redis Cluster that somebody monitors as if it were a master of
 // its own is followed, not failed over: the cluster promotes replicas itself,
@@ -72,7 +76,7 @@ func (c *Core) tellNode(i *instance) {
 		if !i.of.ofCluster() {
 			what = "Sentinel does not reconfigure it, because its master is not a cluster node"
 		}
-		c.logLine(LevelWarning, i.describe(c)+" is a Redis Cluster node: "+what)
+		c.logLine(event.LevelWarning, i.describe(c)+" is a Redis Cluster node: "+what)
 	}
 	i.node = i.isNode()
 }

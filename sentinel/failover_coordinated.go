@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/base/invariant"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // In a coordinated failover the master itself hands over: it holds its writers back
@@ -71,7 +72,7 @@ func (c *Core) askToHandOver(m *master) {
 	f := &m.failover
 	r := f.promoted
 	invariant.That(m.listed(r) != nil, "G-17", "switchover target %s is not listed by the master", r.name)
-	c.logLine(LevelNotice, fmt.Sprintf("Coordinated failover of '%s': pausing writes to switch to %s, with a timeout of %d ms", m.name, r.name, ms(f.want.timeout)))
+	c.logLine(event.LevelNotice, fmt.Sprintf("Coordinated failover of '%s': pausing writes to switch to %s, with a timeout of %d ms", m.name, r.name, ms(f.want.timeout)))
 	f.handing.since = c.now.Mono
 	c.pauseWriters(m, pending{is: sendFailover, inst: &m.instance})
 	f.handing.ackLink = c.callAside(&r.instance, r.addr, "-ack", Dial{Timeout: f.want.timeout + handoverMargin, Mute: true})
@@ -147,7 +148,7 @@ func (c *Core) failoverReply(m *master, v resp.Value) {
 	case v.Kind != resp.Error:
 		f.handing.accepted = true
 	case h.step == stepPausing:
-		c.logLine(LevelWarning, fmt.Sprintf("Coordinated failover of '%s': the master refused CLIENT PAUSE, so its writers may get -READONLY and its blocked clients -UNBLOCKED. "+
+		c.logLine(event.LevelWarning, fmt.Sprintf("Coordinated failover of '%s': the master refused CLIENT PAUSE, so its writers may get -READONLY and its blocked clients -UNBLOCKED. "+
 			"Allow +client|pause and +client|unpause. It replied %s", m.name, c.words(m.link, v.Str)))
 		h.accepted, h.paused = true, false
 	default:
@@ -284,7 +285,7 @@ func (c *Core) handoverDue(m *master) time.Duration {
 // Rule: G-20.
 func (c *Core) giveUpHandover(m *master, why string, abort bool) {
 	f := &m.failover
-	c.logLine(LevelWarning, "Coordinated failover of '"+m.name+"' aborted: "+why)
+	c.logLine(event.LevelWarning, "Coordinated failover of '"+m.name+"' aborted: "+why)
 	step := f.handing.step
 	if step == stepFailover && f.handing.accepted || step == stepPromoting {
 		f.promoted.unconfirmedPromotion = true // it may become a master yet
@@ -293,7 +294,7 @@ func (c *Core) giveUpHandover(m *master, why string, abort bool) {
 		c.undoDemotion(m)
 	}
 	abort = abort && step == stepFailover
-	c.event(eventFailoverAbortSlaveTimeout, &m.instance, "")
+	c.event(event.FailoverAbortSlaveTimeout, &m.instance, "")
 	c.endAttempt(m)
 	if abort {
 		c.abortFailover(m)

@@ -8,6 +8,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // A migration into a single server looks like a restored configuration file, so the Sentinels adopt its
@@ -93,7 +94,7 @@ func (c *Core) followCutOver(m *master, r *replica) {
 	if !c.confirmLeadOrAbort(m) {
 		return
 	}
-	c.logLine(LevelWarning, fmt.Sprintf("An operator has promoted %s, which the configuration of '%s' named: monitoring it again, and leaving %s unchanged",
+	c.logLine(event.LevelWarning, fmt.Sprintf("An operator has promoted %s, which the configuration of '%s' named: monitoring it again, and leaving %s unchanged",
 		r.name, m.name, c.replicaName(m.addr)))
 	c.adoptMaster(m, r.addr)
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gosentinel/quorum"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/refusal"
 )
 
@@ -122,7 +123,7 @@ func (c *Core) startDiskSwitchover(m *master, want failoverRequest, obstacle ref
 	s := &m.diskSwitchover
 	s.elections++
 	s.nextAt = c.now.Mono + diskSwitchoverRetry<<min(s.elections, maxDiskSwitchoverDoublings)
-	c.logCoded(LevelWarning, Event{Code: LogDiskSwitchover, Master: m.name},
+	c.logCoded(event.LevelWarning, event.Event{Code: event.LogDiskSwitchover, Master: m.name},
 		fmt.Sprintf("Starting a coordinated failover of '%s', because the disk of master %s keeps delaying fsyncs", m.name, c.replicaName(m.addr)))
 	c.startRequested(m, want)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // hearDispute notes a peer that announces another address with our config
@@ -24,7 +25,7 @@ func (c *Core) hearDispute(m *master, p *peer) {
 	// One hello may have been under way while its sender, or we, switched.
 	if p.disputeAt == never {
 		p.disputeAt = c.now.Mono
-		c.logLine(LevelWarning, fmt.Sprintf("%s announces a conflicting master %s for config epoch %d", p.describe(c),
+		c.logLine(event.LevelWarning, fmt.Sprintf("%s announces a conflicting master %s for config epoch %d", p.describe(c),
 			replication.Join(p.said.addr.Shown(c.announceHostnames), p.said.addr.Port), m.configEpoch))
 		return
 	}
@@ -59,7 +60,7 @@ func (c *Core) resolveDispute(m *master) {
 	case best == nil || !c.confirmLeadOrAbort(m):
 		// Where we lead no more, proceed has ended the attempt, and told why.
 		if m.failover.state != stateNone {
-			c.event(eventFailoverAbortNoGoodSlave, &m.instance, "")
+			c.event(event.FailoverAbortNoGoodSlave, &m.instance, "")
 			c.attemptFailed(m, m.timing(c).AttemptPause())
 		}
 		return
@@ -70,7 +71,7 @@ func (c *Core) resolveDispute(m *master) {
 		return
 	}
 	c.newConfiguration(m, m.failover.epoch)
-	c.event(eventFailoverEnd, &m.instance, "")
+	c.event(event.FailoverEnd, &m.instance, "")
 	c.recordAndSaySwitch(m, c.text(m.addr), c.text(to))
 	c.switchMaster(m, to, "")
 }
@@ -79,7 +80,7 @@ func (c *Core) resolveDispute(m *master) {
 // another address switch to it (B-432).
 func (c *Core) confirmMaster(m *master) {
 	c.newConfiguration(m, m.failover.epoch)
-	c.event(eventFailoverEnd, &m.instance, "")
+	c.event(event.FailoverEnd, &m.instance, "")
 	c.endAttempt(m)
 	c.reportConfirmed(m)
 	c.dropHeldNotifications(m)

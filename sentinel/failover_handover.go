@@ -7,6 +7,7 @@ import (
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // A master that follows one of its replicas, which says that it is a master, has
@@ -223,11 +224,11 @@ func (c *Core) endStuck(m *master) bool {
 	if stranded {
 		c.undoDemotion(m)
 	} else {
-		c.logLine(LevelWarning, "FAILOVER of '"+m.name+"' was stuck on the master and has been aborted")
+		c.logLine(event.LevelWarning, "FAILOVER of '"+m.name+"' was stuck on the master and has been aborted")
 		c.abortFailover(m)
 	}
 	c.unpause(&m.instance) // a Valkey leader that died has paused it for failover-timeout (G-37)
-	c.event(eventFailoverAbortSlaveTimeout, &m.instance, "")
+	c.event(event.FailoverAbortSlaveTimeout, &m.instance, "")
 	c.endAttempt(m)
 	m.election.pauseUntil, m.election.long = c.now.Mono+time.Second, false
 	return true
@@ -249,7 +250,7 @@ func (c *Core) selectSuccessor(m *master) {
 	if f.kind.adopts() && c.endStuck(m) || c.now.Mono < c.selectEnd(m) {
 		return
 	}
-	c.event(eventFailoverAbortNoGoodSlave, &m.instance, "")
+	c.event(event.FailoverAbortNoGoodSlave, &m.instance, "")
 	c.endAttempt(m)
 	// No try of ours has failed, only a sign was not confirmed: so a second, not 2·ft (E-82).
 	m.election.pauseUntil, m.election.long = c.now.Mono+time.Second, false

@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/base/plural"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/refusal"
 )
 
@@ -25,7 +26,7 @@ func (c *Core) manualFailover(m *master, id ReqID, want failoverRequest) {
 	if want.replacesElection(m) {
 		c.abortUnelected(m, "", "Election for '"+m.name+"' aborted in favour of SENTINEL FAILOVER with FORCE")
 	}
-	c.logCoded(LevelNotice, Event{Code: LogManualFailover, Master: m.name}, "Executing user requested FAILOVER of '"+m.name+"'")
+	c.logCoded(event.LevelNotice, event.Event{Code: event.LogManualFailover, Master: m.name}, "Executing user requested FAILOVER of '"+m.name+"'")
 	c.startRequested(m, want)
 	// Behind the start, so that OK too waits for the write of the vote (E-40).
 	c.emit(Respond{ID: id, Value: resp.OK})
@@ -69,7 +70,7 @@ func (c *Core) countManual(m *master) {
 		case f.kind.coordinates():
 			c.abortUnelected(m, "", "Coordinated failover of '"+m.name+"' aborted: not enough votes")
 		case m.shard != nil: // cluster nodes do not obey a single Sentinel (CL-40)
-			c.abortUnelected(m, LogShardFailoverAborted, "Failover of '"+m.name+"' aborted: not enough votes")
+			c.abortUnelected(m, event.LogShardFailoverAborted, "Failover of '"+m.name+"' aborted: not enough votes")
 		case f.want.protectsLeases(m):
 			c.abortUnelected(m, "", fmt.Sprintf("Failover of '%s' aborted with %d of %s. %s", m.name, m.votes(), plural.Count(m.need(), "vote"), refusal.LeasesAdvice))
 		default:
@@ -104,13 +105,13 @@ func (c *Core) continueManual(m *master) {
 }
 
 // abortUnelected ends a manual failover that did not get the votes it needs.
-func (c *Core) abortUnelected(m *master, code LogCode, why string) {
+func (c *Core) abortUnelected(m *master, code event.LogCode, why string) {
 	if code == "" {
-		c.logLine(LevelWarning, why)
+		c.logLine(event.LevelWarning, why)
 	} else {
-		c.logCoded(LevelWarning, Event{Code: code, Master: m.name}, why)
+		c.logCoded(event.LevelWarning, event.Event{Code: code, Master: m.name}, why)
 	}
-	c.event(eventFailoverAbortNotElected, &m.instance, "")
+	c.event(event.FailoverAbortNotElected, &m.instance, "")
 	c.endAttempt(m)
 }
 
@@ -150,7 +151,7 @@ func (c *Core) nextManualEpoch(m *master) {
 	f.epoch = c.advanceEpoch(m)
 	c.changeMaster(m)
 	f.epochs++
-	c.sayEpoch(eventNewEpoch, f.epoch, m)
+	c.sayEpoch(event.NewEpoch, f.epoch, m)
 	// startedAt stays: the operator's wait is bounded over all epochs together.
 	c.standForVotes(m)
 }
@@ -162,7 +163,7 @@ func (c *Core) force(m *master) {
 	f := &m.failover
 	invariant.That(f.kind.mayBeForced(), "E-63", "a %s failover of %s must not be forced", f.kind, m.name)
 	f.forced = true
-	c.logCoded(LevelWarning, Event{Code: LogFailoverForced, Master: m.name, Epoch: uint64(f.epoch)},
+	c.logCoded(event.LevelWarning, event.Event{Code: event.LogFailoverForced, Master: m.name, Epoch: uint64(f.epoch)},
 		fmt.Sprintf("Failover of '%s' is forced in epoch %d with %d of %s", m.name, f.epoch, m.votes(), plural.Count(m.need(), "vote")))
 	c.elected(m)
 }

@@ -7,6 +7,7 @@ import (
 
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // A configured master that replicates from another master was named by mistake or demoted
@@ -76,7 +77,7 @@ func (c *Core) adoptUpstream(m *master, d *decision) bool {
 	if !c.confirmLeadOrAbort(m) {
 		return true
 	}
-	c.logLine(LevelWarning, fmt.Sprintf("%s has been a replica of the master %s for %d s: adopting that master without promoting a replica",
+	c.logLine(event.LevelWarning, fmt.Sprintf("%s has been a replica of the master %s for %d s: adopting that master without promoting a replica",
 		m.describe(c), c.replicaName(to), (c.now.Mono-m.roleSince)/time.Second))
 	c.holdIfPlanned(m, member, true) // no Sentinel has chosen this master
 	c.adoptMaster(m, to)
@@ -87,7 +88,7 @@ func (c *Core) adoptUpstream(m *master, d *decision) bool {
 func (c *Core) adoptMaster(m *master, to replication.Addr) {
 	c.newConfiguration(m, m.failover.epoch)
 	c.runReconfigScript(m, "leader", c.text(m.addr), c.text(to))
-	c.event(eventFailoverEnd, &m.instance, "")
+	c.event(event.FailoverEnd, &m.instance, "")
 	c.recordAndSaySwitch(m, c.text(m.addr), c.text(to))
 	c.switchMaster(m, to, "")
 }

@@ -7,6 +7,7 @@ import (
 	"gosentinel/internal/base/invariant"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // A role change is SLAVEOF plus follow-up commands (CONFIG REWRITE, CLIENT KILL).
@@ -250,5 +251,5 @@ func (c *Core) note(i *instance, what, text string) {
 		return
 	}
 	i.noted, i.notedAt = line, c.now.Mono
-	c.logLine(LevelNotice, i.describe(c)+" "+line)
+	c.logLine(event.LevelNotice, i.describe(c)+" "+line)
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // FAILOVER releases the writers that it held as soon as the master is a replica,
@@ -102,7 +103,7 @@ func (c *Core) undoDemotion(m *master) {
 		return // the next leader does it, see stranded
 	}
 	c.mustLead(&m.instance)
-	c.logLine(LevelWarning, fmt.Sprintf("Restoring %s as the master after an incomplete coordinated failover", m.describe(c)))
+	c.logLine(event.LevelWarning, fmt.Sprintf("Restoring %s as the master after an incomplete coordinated failover", m.describe(c)))
 	m.reinstated = true
 	c.sendNow(&m.link.cmd, pending{is: sendRest, inst: &m.instance}, []string{m.rename("SLAVEOF"), "NO", "ONE"})
 	c.askAfterCommand(&m.instance)

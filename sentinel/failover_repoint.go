@@ -5,6 +5,7 @@ import (
 
 	"gosentinel/internal/base/invariant"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // reconfWait is how long the switch waits for replicas that were told to follow
@@ -83,7 +84,7 @@ func (c *Core) repointRest(m *master) {
 		c.endRest(m)
 	case c.now.Mono > m.restUntil:
 		// No +failover-end again: the failover itself ended with the switch (B-724).
-		c.event(eventFailoverEndForTimeout, &m.instance, "")
+		c.event(event.FailoverEndForTimeout, &m.instance, "")
 		c.pointTheRest(m)
 		c.endRest(m)
 	}
@@ -116,7 +117,7 @@ func (c *Core) restDue(m *master) time.Duration {
 func (c *Core) expireSlots(m *master) {
 	for _, r := range m.replicas {
 		if r.reconf == reconfSent && c.now.Mono >= c.slotEnd(r) {
-			c.event(eventSlaveReconfSentTimeout, &r.instance, "")
+			c.event(event.SlaveReconfSentTimeout, &r.instance, "")
 			c.followed(m, r)
 		}
 	}
@@ -176,13 +177,13 @@ func (c *Core) fillSlots(m *master) {
 			c.followed(m, r)
 			continue
 		}
-		c.sendFollow(m, r, eventSlaveReconfSent)
+		c.sendFollow(m, r, event.SlaveReconfSent)
 		r.reconf = reconfSent
 		busy++
 	}
 }
 
-func (c *Core) sendFollow(m *master, r *replica, t eventType) {
+func (c *Core) sendFollow(m *master, r *replica, t event.Type) {
 	invariant.That(m.repointing() && m.concerns(r), "E-56", "%s is not a replica that this failover reconfigures", r.name)
 	invariant.That(!m.target().sdown, "E-56", "pointing %s to a master that is down", r.name)
 	c.follow(r, m.target().addr)
@@ -214,7 +215,7 @@ func (c *Core) pointTheRest(m *master) {
 	for _, r := range m.replicas {
 		// Whoever was told already, in a slot, is not told again: it may just be synchronising.
 		if r.left && r.reconf == reconfNone && r.connected() && !r.isNode() && !c.leavesAlone(r) && !r.nameUnchecked() && r.role == replication.Replica && r.followsAddr(m.restFrom) {
-			c.sendFollow(m, r, eventSlaveReconfSentBe)
+			c.sendFollow(m, r, event.SlaveReconfSentBe)
 		}
 	}
 }
@@ -228,11 +229,11 @@ func (c *Core) considerSync(m *master, r *replica) {
 	}
 	if r.reconf == reconfSent {
 		r.reconf = reconfInProgress
-		c.event(eventSlaveReconfInprog, &r.instance, "")
+		c.event(event.SlaveReconfInprog, &r.instance, "")
 	}
 	// The same INFO may tell of both steps: small data sets are synchronised in one period.
 	if r.reconf == reconfInProgress && r.info.LinkUp {
-		c.event(eventSlaveReconfDone, &r.instance, "")
+		c.event(event.SlaveReconfDone, &r.instance, "")
 		c.followed(m, r)
 	}
 }
@@ -259,7 +260,7 @@ func (c *Core) slotsDue(m *master) time.Duration {
 
 // endFailover ends a failover in good order.
 func (c *Core) endFailover(m *master, promotedDown bool) {
-	c.event(eventFailoverEnd, &m.instance, "")
+	c.event(event.FailoverEnd, &m.instance, "")
 	c.finishFailover(m, promotedDown)
 }
 

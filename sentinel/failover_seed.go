@@ -7,6 +7,7 @@ import (
 
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // This file collects the facts of a bestcopy.Seed. They show whether a configuration file from before
@@ -93,7 +94,7 @@ func (c *Core) considerSeed(m *master) {
 		}
 		if g.asked >= m.confSince && seed.IsReplacedBy(&g.info, g.listsMaster) {
 			m.seed.isReplaced = true
-			c.logLine(LevelWarning, fmt.Sprintf("%s is a replica of %s, which has replaced it: the configuration file is outdated. "+
+			c.logLine(event.LevelWarning, fmt.Sprintf("%s is a replica of %s, which has replaced it: the configuration file is outdated. "+
 				"If a tool manages that file, set `sentinel state-config-file`", m.describe(c), c.replicaName(g.addr)))
 			return
 		}

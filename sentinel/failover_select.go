@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/base/plural"
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/refusal"
 )
 
@@ -228,14 +229,14 @@ func (c *Core) logChoice(m *master, d *decision) {
 	if m.failover.kind.isManual() {
 		subject = "SENTINEL FAILOVER"
 	}
-	c.logCoded(LevelWarning, Event{Code: LogBestCopyPromoted, Master: m.name, Epoch: uint64(m.failover.epoch)},
+	c.logCoded(event.LevelWarning, event.Event{Code: event.LogBestCopyPromoted, Master: m.name, Epoch: uint64(m.failover.epoch)},
 		fmt.Sprintf("%s is promoting %s, the best available copy, and data may be lost: %s", subject, d.chosen().describe(c), d.Risk))
 }
 
 func (c *Core) logNotAdopted(m *master, d *decision) {
 	if d.NotAdopted != "" && !m.failover.loggedUpstream {
 		m.failover.loggedUpstream = true
-		c.logLine(LevelWarning, m.describe(c)+" is a replica of "+replication.Join(m.info.MasterHost, m.info.MasterPort)+", which "+d.NotAdopted)
+		c.logLine(event.LevelWarning, m.describe(c)+" is a replica of "+replication.Join(m.info.MasterHost, m.info.MasterPort)+", which "+d.NotAdopted)
 	}
 }
 
@@ -248,11 +249,11 @@ func (c *Core) restoreMaster(m *master, d *decision) {
 		return
 	}
 	c.logChoice(m, d)
-	c.logLine(LevelWarning, m.describe(c)+" has the best copy of the data but is a replica without a working master: restoring it as the master")
+	c.logLine(event.LevelWarning, m.describe(c)+" has the best copy of the data but is a replica without a working master: restoring it as the master")
 	m.reinstated = true
 	c.sendAlone(&m.instance, replication.Addr{})
 	c.mark(m, "ordered", us, "%s has the best copy, and was given the master role", c.replicaName(m.addr))
-	c.event(eventFailoverEnd, &m.instance, "")
+	c.event(event.FailoverEnd, &m.instance, "")
 	c.attemptFailed(m, m.timing(c).AttemptPause()) // the outage lasts until the master reports its role
 }
 
@@ -260,9 +261,9 @@ func (c *Core) restoreMaster(m *master, d *decision) {
 func (c *Core) noGoodReplica(m *master) {
 	// One has been tried, so clients and scripts are to hear what became of it, as in tryNext.
 	if m.failover.sentOne {
-		c.event(eventFailoverAbortSlaveTimeout, &m.instance, "")
+		c.event(event.FailoverAbortSlaveTimeout, &m.instance, "")
 	} else {
-		c.event(eventFailoverAbortNoGoodSlave, &m.instance, "")
+		c.event(event.FailoverAbortNoGoodSlave, &m.instance, "")
 	}
 	c.attemptFailed(m, m.timing(c).AttemptPause())
 }
@@ -312,20 +313,20 @@ func (c *Core) explainRejections(m *master, d *decision) {
 	c.logRejections(m, d)
 	switch {
 	case !c.enoughGood(m):
-		c.logLine(LevelWarning, fmt.Sprintf("Failover of '%s' refused: %s, min-good-replicas is %d", m.name, plural.Count(c.goodReplicas(m), "good replica"), m.options.MinGoodReplicas))
+		c.logLine(event.LevelWarning, fmt.Sprintf("Failover of '%s' refused: %s, min-good-replicas is %d", m.name, plural.Count(c.goodReplicas(m), "good replica"), m.options.MinGoodReplicas))
 	case d.Guarded:
-		c.logLine(LevelWarning, "Failover of '"+m.name+"' aborted: "+refusal.NotInSyncAdvice)
+		c.logLine(event.LevelWarning, "Failover of '"+m.name+"' aborted: "+refusal.NotInSyncAdvice)
 	case d.AwaitsMaster:
-		c.logLine(LevelWarning, "Failover of '"+m.name+"' refused: "+c.waitText(d))
+		c.logLine(event.LevelWarning, "Failover of '"+m.name+"' refused: "+c.waitText(d))
 	case d.Reason != "" && !m.failover.kind.isManual():
-		c.logLine(LevelWarning, fmt.Sprintf("No server of '%s' can be promoted without risking data: %s. Bring the missing server back, or run SENTINEL FAILOVER to accept the loss", m.name, c.waitText(d)))
+		c.logLine(event.LevelWarning, fmt.Sprintf("No server of '%s' can be promoted without risking data: %s. Bring the missing server back, or run SENTINEL FAILOVER to accept the loss", m.name, c.waitText(d)))
 	}
 }
 
 func (c *Core) logRejections(m *master, d *decision) {
 	for k, r := range m.replicas {
 		if !d.eligible(k) {
-			c.logLine(LevelNotice, "Not promoted: "+r.describe(c)+": "+d.replicas()[k].Rejection)
+			c.logLine(event.LevelNotice, "Not promoted: "+r.describe(c)+": "+d.replicas()[k].Rejection)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"gosentinel/internal/base/invariant"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/status"
 )
 
@@ -16,7 +17,7 @@ func (c *Core) recordAndSaySwitch(m *master, from, to endpointText) {
 	// saw.
 	m.view.from, _ = c.toldLast(m)
 	m.view.seq = c.requiredSeq
-	c.sayAddress(eventSwitchMaster, m, from, to)
+	c.sayAddress(event.SwitchMaster, m, from, to)
 }
 
 // saySwitchHeard is recordAndSaySwitch, for an address that a peer announces, which is
@@ -26,7 +27,7 @@ func (c *Core) recordAndSaySwitch(m *master, from, to endpointText) {
 // Rule: B-730, E-40.
 func (c *Core) saySwitchHeard(m *master, to endpointText) {
 	from, _ := c.toldLast(m)
-	c.sayAddress(eventSwitchMasterHeard, m, from, to)
+	c.sayAddress(event.SwitchMasterHeard, m, from, to)
 }
 
 // switchMaster makes addr the master that we watch: its replica takes its
@@ -122,7 +123,7 @@ func (c *Core) publishSwitch(m *master, by string) {
 	}
 	c.helloAll(m)
 	for _, r := range m.replicas {
-		c.event(eventSlave, &r.instance, "")
+		c.event(event.Slave, &r.instance, "")
 	}
 	c.touch(&m.node)
 }

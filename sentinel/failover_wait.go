@@ -7,6 +7,7 @@ import (
 	"gosentinel/internal/base/invariant"
 	"gosentinel/internal/rules/promotion"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // This file covers the time between sending a promotion and its confirmation, on the leader and on
@@ -70,7 +71,7 @@ func (c *Core) watchPromotion(m *master) {
 		c.tryNext(m, reason)
 	case action == promotion.Retry:
 		// The replica's data may have changed meanwhile, so the whole selection is repeated.
-		c.logLine(LevelWarning, fmt.Sprintf("Repeating the selection for %s: %s", r.describe(c), reason))
+		c.logLine(event.LevelWarning, fmt.Sprintf("Repeating the selection for %s: %s", r.describe(c), reason))
 		f.retries++
 		c.selectAgain(m)
 	case f.again:
@@ -147,7 +148,7 @@ func (c *Core) acceptLatePromotion(m *master, r *replica) {
 	case !c.mayConfirm(m, r):
 		return
 	}
-	c.logLine(LevelNotice, fmt.Sprintf("Promotion of %s completed late, so %s is no longer needed", r.describe(c), f.promoted.name))
+	c.logLine(event.LevelNotice, fmt.Sprintf("Promotion of %s completed late, so %s is no longer needed", r.describe(c), f.promoted.name))
 	c.deselect(m)
 	r.promoted, r.tried = true, false
 	f.promoted, f.sentAt = r, r.promotionSent.at
@@ -159,7 +160,7 @@ func (c *Core) acceptLatePromotion(m *master, r *replica) {
 func (c *Core) tryNext(m *master, why string) {
 	r := m.failover.promoted
 	invariant.That(r != nil && r.promoted, "E-53", "abandoning a replica of %s that was not selected", m.name)
-	c.logLine(LevelWarning, fmt.Sprintf("Promotion of %s aborted: %s", r.describe(c), why))
+	c.logLine(event.LevelWarning, fmt.Sprintf("Promotion of %s aborted: %s", r.describe(c), why))
 	r.tried = m.failover.sentOne
 	c.selectAgain(m)
 }
@@ -178,7 +179,7 @@ func (c *Core) deselect(m *master) {
 func (c *Core) selectAgain(m *master) {
 	c.deselect(m)
 	if c.decision(m).replica() == nil || c.now.Mono > m.failover.electedAt+m.failoverTimeout {
-		c.event(eventFailoverAbortSlaveTimeout, &m.instance, "")
+		c.event(event.FailoverAbortSlaveTimeout, &m.instance, "")
 		c.attemptFailed(m, m.timing(c).AttemptPause())
 		return
 	}

@@ -12,6 +12,7 @@ import (
 	"gosentinel/internal/wire/syntax"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
@@ -77,7 +78,7 @@ func (c *Core) stepFindings(m *master) {
 	rest := m.findings.list[:0]
 	for _, f := range m.findings.list {
 		if c.now.Mono-f.last >= overAfter {
-			c.logFinding(f.code, LevelNotice, f.about+" resolved")
+			c.logFinding(f.code, event.LevelNotice, f.about+" resolved")
 			continue
 		}
 		rest = append(rest, f)
@@ -359,11 +360,11 @@ func (c *Core) describeSubject(s diagnose.Subject) string {
 	return fmt.Sprintf("%s %s %s %d @ %s %s %d", k, s.Name, s.Host, s.Port, m.name, m.addr.Shown(c.announceHostnames), m.addr.Port)
 }
 
-func logLevel(code diagnose.Code) Level {
+func logLevel(code diagnose.Code) event.Level {
 	if code.IsWarning() {
-		return LevelWarning
+		return event.LevelWarning
 	}
-	return LevelNotice
+	return event.LevelNotice
 }
 
 // turnedAway is the latest hello of its kind that was dropped or showed a wrong clock.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/status"
 )
@@ -64,7 +65,7 @@ func (c *Core) processFindings() diagnose.List {
 // logFinding omits the findings that ordinary restarts and failovers cause. The log has events for those.
 //
 // Rule: G-7.
-func (c *Core) logFinding(code diagnose.Code, level Level, text string) {
+func (c *Core) logFinding(code diagnose.Code, level event.Level, text string) {
 	switch code {
 	case diagnose.CodeReplicaDown, diagnose.CodeReplicaLinkDown, diagnose.CodePeerDown, diagnose.CodeSyncAtRisk, diagnose.CodeSyncNoSpare, diagnose.CodeClusterDown, diagnose.CodeSlotsMoving:
 		return

@@ -10,6 +10,7 @@ import (
 	"gosentinel/internal/rules/lostwrites"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/diagnose"
 )
 
@@ -242,7 +243,7 @@ func (c *Core) loadLostWrites(m *master) {
 	m.options.LostWrites = ""
 	record, isValid := lostwrites.ParseRecord(word)
 	if word != "" && !isValid {
-		c.logLine(LevelWarning, "Ignoring the saved lost-writes of '"+m.name+"': it is invalid or has another version")
+		c.logLine(event.LevelWarning, "Ignoring the saved lost-writes of '"+m.name+"': it is invalid or has another version")
 	}
 	m.lostWrites.record = record
 }

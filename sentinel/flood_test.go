@@ -10,6 +10,7 @@ import (
 
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/scripts"
 )
 
@@ -116,15 +117,15 @@ func TestNoiseDropsNoScriptOfAFailover(t *testing.T) {
 	m := r.c.byName["mm"]
 	noise := func(n int) {
 		for i := range n {
-			r.c.sayEpoch(eventNewEpoch, quorum.Epoch(i), m)
+			r.c.sayEpoch(event.NewEpoch, quorum.Epoch(i), m)
 		}
 		r.step(Tick{})
 	}
 	noise(scripts.MaxQueued + 10)
 	require.Len(t, r.c.scripts.Jobs(), scripts.MaxQueued)
 	require.Equal(t, "26", r.c.scripts.Jobs()[scripts.MaxRunning].Argv[2], "the oldest that do not run are gone")
-	r.c.event(eventTryFailover, &m.instance, "")
-	r.c.event(eventPromotedSlave, &m.instance, "")
+	r.c.event(event.TryFailover, &m.instance, "")
+	r.c.event(event.PromotedSlave, &m.instance, "")
 	r.c.runReconfigScript(m, "leader", endpointText{"10.0.0.1", 6379}, endpointText{"10.0.0.2", 7000})
 	r.c.recordAndSaySwitch(m, endpointText{"10.0.0.1", 6379}, endpointText{"10.0.0.2", 7000})
 	noise(10 * scripts.MaxQueued)
@@ -138,7 +139,7 @@ func TestNoiseDropsNoScriptOfAFailover(t *testing.T) {
 	}
 	require.Equal(t, []string{"+try-failover", "+promoted-slave", "mm", "+switch-master"}, waiting())
 	for range 2 * scripts.MaxQueued {
-		r.c.event(eventTryFailover, &m.instance, "")
+		r.c.event(event.TryFailover, &m.instance, "")
 	}
 	noise(10)
 	require.Len(t, r.c.scripts.Jobs(), scripts.MaxQueued)

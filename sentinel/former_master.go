@@ -5,6 +5,7 @@ import (
 
 	"gosentinel/internal/rules/health"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // The demotion of a master disconnects its clients, but a Sentinel that has not learned of the
@@ -130,7 +131,7 @@ func (c *Core) considerStrandedWriters(m *master, r *replica) {
 
 func (c *Core) disconnectClients(r *replica, reason string) {
 	m, cn := r.of, &r.link.cmd
-	c.logLine(LevelNotice, "Disconnecting the clients of "+r.name+", a former master of '"+m.name+"', "+reason)
+	c.logLine(event.LevelNotice, "Disconnecting the clients of "+r.name+", a former master of '"+m.name+"', "+reason)
 	for _, cmd := range replication.DisconnectClients(m.rename) {
 		c.sendGated(cn, pending{is: sendRest, inst: &r.instance}, cmd)
 	}

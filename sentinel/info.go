@@ -7,6 +7,7 @@ import (
 	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // infoPoll says whether an instance is queried for INFO outside its period. Only this file writes its
@@ -254,7 +255,7 @@ func (c *Core) learn(i *instance) {
 	if in.RunID != "" && in.RunID != i.runID {
 		// The first id that it tells is no reboot.
 		if i.runID != "" {
-			c.event(eventReboot, i, "")
+			c.event(event.Reboot, i, "")
 			if m.shard != nil {
 				m.shard.of.tending.calmSince = never // it may have been too short to be seen
 			}
@@ -346,9 +347,9 @@ func (c *Core) roleChanged(i *instance, role replication.Role) {
 		i.of.reinstated = false
 		i.of.election.outageOver()
 	}
-	change := eventRoleChangeWrong
+	change := event.RoleChangeWrong
 	if role != replication.Unknown && (i.kind == kindMaster) == (role == replication.Master) {
-		change = eventRoleChangeRight
+		change = event.RoleChangeRight
 	}
 	c.event(change, i, " new reported role is "+shownRole(role))
 }
@@ -378,7 +379,7 @@ func (c *Core) learnReplica(m *master, rep replication.Reported) {
 	if !ok {
 		if rep.Host != m.badReplica {
 			m.badReplica = rep.Host
-			c.logLine(LevelWarning, "Failed to resolve hostname '"+rep.Host+"'")
+			c.logLine(event.LevelWarning, "Failed to resolve hostname '"+rep.Host+"'")
 		}
 		return
 	}
@@ -387,7 +388,7 @@ func (c *Core) learnReplica(m *master, rep replication.Reported) {
 	}
 	r := c.newReplica(m, addr)
 	c.changeMaster(m)
-	c.event(eventSlave, &r.instance, "")
+	c.event(event.Slave, &r.instance, "")
 }
 
 // lists reports whether a replica of m has the address that is spelled so.
@@ -449,7 +450,7 @@ func (c *Core) considerRole(m *master, r *replica) {
 	// Told whatever else holds: the order has been given and obeyed.
 	if r.role == replication.Replica && r.demoting {
 		r.demoting = false
-		c.event(eventConvertToSlave, &r.instance, "")
+		c.event(event.ConvertToSlave, &r.instance, "")
 	}
 	if c.tilt || c.disk.sick || !r.stray() || c.leavesAlone(r) || c.maintenanceLeaves(m, r) || r.promoted || r.is(&m.instance) || m.failover.state != stateNone || !c.looksSane(m) || !r.connected() || c.isDeaf(m) {
 		return
@@ -474,7 +475,7 @@ func (c *Core) considerRole(m *master, r *replica) {
 			r.demoting = true
 			return
 		}
-		c.event(eventConvertToSlave, &r.instance, "")
+		c.event(event.ConvertToSlave, &r.instance, "")
 		return
 	}
 	if c.now.Mono < c.fixTime(m, r) || !m.leftBehind(r) && !c.ensureMasterInfoSince(m, r.confSince) || c.followsAlias(m, r) {
@@ -482,7 +483,7 @@ func (c *Core) considerRole(m *master, r *replica) {
 	}
 	c.follow(r, m.addr)
 	r.demotedAt = c.now.Mono
-	c.event(eventFixSlaveConfig, &r.instance, "")
+	c.event(event.FixSlaveConfig, &r.instance, "")
 }
 
 // demoteAgain is the least time between two SLAVEOF to one stray replica.

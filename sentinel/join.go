@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/scripts"
 )
 
@@ -40,7 +41,7 @@ func (c *Core) expectsSupervisors(m *master) bool {
 func (c *Core) learnMaster(m *master, p *peer, addr replication.Addr, h helloMessage) {
 	c.newConfiguration(m, h.masterConfig)
 	m.addrIsSeed = true // until the switch, so that its events are neither reported nor notified
-	c.event(eventConfigUpdateFrom, &p.instance, "")
+	c.event(event.ConfigUpdateFrom, &p.instance, "")
 	c.saySwitchHeard(m, endpointText{h.masterIP, h.masterPort})
 	c.switchMaster(m, addr, p.runID)
 	m.switched.wall = 0
@@ -53,13 +54,13 @@ func (c *Core) learnMaster(m *master, p *peer, addr replication.Addr, h helloMes
 func (c *Core) isJoining(m *master) bool { return m.addrIsSeed && c.expectsSupervisors(m) }
 
 // notify queues the notification script for a warning.
-func (c *Core) notify(t eventType, e *Event, m *master) {
-	job := scripts.Job{Rank: events[t].rank, Argv: []string{m.options.NotificationScript, e.Name, e.Payload}, StartAt: c.now.Mono}
+func (c *Core) notify(t event.Type, e *event.Event, m *master) {
+	job := scripts.Job{Rank: notificationRank(t), Argv: []string{m.options.NotificationScript, e.Name, e.Payload}, StartAt: c.now.Mono}
 	switch {
 	case !c.expectsSupervisors(m):
-	case t == eventMonitor:
+	case t == event.Monitor:
 		return // every start has this event, and a new host can restart the other Sentinels
-	case t == eventVoteForLeader && e.Epoch <= uint64(m.configEpoch):
+	case t == event.VoteForLeader && e.Epoch <= uint64(m.configEpoch):
 		return // the election's result has overtaken the request
 	case m.mayBeRoutine(t):
 		job.HeldFor = m.name
@@ -71,16 +72,16 @@ func (c *Core) notify(t eventType, e *Event, m *master) {
 }
 
 // mayBeRoutine reports whether a joining Sentinel or a change of members can explain an event.
-func (m *master) mayBeRoutine(t eventType) bool {
+func (m *master) mayBeRoutine(t event.Type) bool {
 	switch {
 	case m.addrIsSeed:
 		return true
 	case m.sdown:
 		return false
-	case t == eventNewEpoch, t == eventNewEpochHeard, t == eventVoteForLeader:
+	case t == event.NewEpoch, t == event.NewEpochHeard, t == event.VoteForLeader:
 		return true // a voter does not know what the election is for
 	}
-	return events[t].rank == scripts.FailoverStep && m.changesMembers()
+	return t.IsFailoverStep() && m.changesMembers()
 }
 
 // dropHeldNotifications is called when a new configuration has needed no failover.

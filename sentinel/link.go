@@ -7,6 +7,7 @@ import (
 	"gosentinel/internal/base/invariant"
 	"gosentinel/internal/rules/reach"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 type connState uint8
@@ -486,9 +487,9 @@ func (c *Core) helloFromLink(in Hello) {
 //
 // Rule: behaviour.md 9.2, -cmd-link-reconnection.
 func (c *Core) linkTrouble(l *link, cn *conn, reason string) {
-	t := eventCmdLinkReconnection
+	t := event.CmdLinkReconnection
 	if cn.pubsub {
-		t = eventPubsubLinkReconnection
+		t = event.PubsubLinkReconnection
 	}
 	c.event(t, l.users[0], " #"+reason)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // A host name can have several IPs, and its server may listen on only some of them. When the
@@ -229,7 +230,7 @@ func (c *Core) endSearch(cn *conn) bool {
 	*s = addressSearch{workedIP: cn.ip}
 	if cn.alternative {
 		cn.alternative = false
-		c.logLine(LevelNotice, "Cannot connect to "+replication.Join(i.addr.Host, i.addr.Port)+" at "+i.addr.IP+": using its address "+cn.ip)
+		c.logLine(event.LevelNotice, "Cannot connect to "+replication.Join(i.addr.Host, i.addr.Port)+" at "+i.addr.IP+": using its address "+cn.ip)
 		c.setIP(l, cn.ip)
 		c.closeConn(&l.pub)
 		c.allowDialNow(&l.pub)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/event"
 )
 
 // topic is what is wrong with an instance.
@@ -117,7 +118,7 @@ func (l complaints) end(now time.Duration, about topic, word string) (lasted tim
 // Rule: W-32.
 func (c *Core) complain(l *link, about topic, word, format string, args ...any) {
 	if l.complaints.begin(c.now.Mono, about, word) {
-		c.logLine(LevelWarning, l.users[0].describe(c)+" "+fmt.Sprintf(format, args...))
+		c.logLine(event.LevelWarning, l.users[0].describe(c)+" "+fmt.Sprintf(format, args...))
 	}
 }
 
@@ -128,7 +129,7 @@ func (c *Core) appease(l *link, about topic, word, text string) {
 		return
 	}
 	if lasted, tell := l.complaints.end(c.now.Mono, about, word); tell {
-		c.logLine(LevelWarning, fmt.Sprintf("%s %s (the problem lasted %d s)", l.users[0].describe(c), text, lasted/time.Second))
+		c.logLine(event.LevelWarning, fmt.Sprintf("%s %s (the problem lasted %d s)", l.users[0].describe(c), text, lasted/time.Second))
 	}
 }
 

@@ -10,12 +10,13 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/event"
 )
 
 // logged are the log-only warnings among effects.
 func logged(es []Effect) (lines []string) {
 	for _, e := range es {
-		if a, ok := e.Action.(Emit); ok && a.Event.LogOnly && a.Event.Level == LevelWarning {
+		if a, ok := e.Action.(Emit); ok && a.Event.LogOnly && a.Event.Level == event.LevelWarning {
 			lines = append(lines, a.Event.Line())
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/status"
 )
 
@@ -93,7 +94,7 @@ func (c *Core) recordConnectionEnd(cn *conn, in LinkDown) {
 	neverReachedMaster := l.users[0].kind == kindMaster && l.neverReplied()
 	if unreachable && neverReachedMaster && f.persists() && !f.logged {
 		f.logged = true
-		c.logLine(LevelWarning, "Cannot connect to "+l.users[0].describe(c)+": "+f.text+". It has not replied since monitoring began")
+		c.logLine(event.LevelWarning, "Cannot connect to "+l.users[0].describe(c)+": "+f.text+". It has not replied since monitoring began")
 	}
 }
 

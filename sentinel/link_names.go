@@ -9,6 +9,7 @@ import (
 	"gosentinel/internal/base/invariant"
 	"gosentinel/internal/base/ordered"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // Bounds of the host names remembered: far more than any set-up has. Names that
@@ -193,7 +194,7 @@ func (c *Core) resolved(in Resolved) {
 	// A failed lookup keeps the last IPs: a DNS outage must not make an instance unreachable.
 	// While all instances are connected, only the first failure is logged.
 	if len(in.IPs) == 0 && (n == nil || !n.failed || !n.allConnected()) {
-		c.logLine(LevelWarning, "Failed to resolve hostname '"+in.Host+"'")
+		c.logLine(event.LevelWarning, "Failed to resolve hostname '"+in.Host+"'")
 	}
 	if n != nil {
 		c.settingNameResolved(n, in.IPs)

@@ -8,6 +8,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/rules/membership"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // This file decides whether a replica follows its master by name or by IP. A server blocks while it
@@ -144,7 +145,7 @@ func (c *Core) considerFollowingByIP(m *master, r *replica) {
 		return
 	}
 	r.demotedAt = c.now.Mono
-	c.logLine(LevelNotice, "Pointing "+r.describe(c)+" to its master's IP "+ip+", so that replication needs no DNS")
+	c.logLine(event.LevelNotice, "Pointing "+r.describe(c)+" to its master's IP "+ip+", so that replication needs no DNS")
 	// The role does not change, so the replica keeps its clients.
 	c.sendGated(&r.link.cmd, pending{is: sendRelink, inst: &r.instance}, []string{m.rename("SLAVEOF"), ip, itoa(m.addr.Port)})
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // Clients and replicas resolve an announced host name themselves, so a link must lead to
@@ -115,7 +116,7 @@ func (c *Core) followName(i *instance, n *hostName, ips []string) {
 	case slices.Contains(ips, i.addr.IP):
 		l.cmd.nameConfirmed = l.cmd.nameConfirmed || n.checkedAt >= l.cmd.upAt
 	case c.announceHostnames || !l.cmd.nameConfirmed:
-		c.logLine(LevelWarning, "Host name "+i.addr.Host+" of "+i.describe(c)+" now resolves to "+ip+" instead of "+i.addr.IP+": reconnecting")
+		c.logLine(event.LevelWarning, "Host name "+i.addr.Host+" of "+i.describe(c)+" now resolves to "+ip+" instead of "+i.addr.IP+": reconnecting")
 		// The last INFO describes the server at the old IP.
 		i.infoAt, l.movedAt = never, c.now.Mono
 		c.renumber(l, ip)

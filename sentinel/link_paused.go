@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/status"
 )
@@ -129,7 +130,7 @@ func (c *Core) replacePausedConnection(l *link) {
 	if !l.dual {
 		symptom = "has not replied to PUBLISH"
 	}
-	c.logLine(LevelNotice, fmt.Sprintf("%s %s, as during CLIENT PAUSE WRITE: reconnecting, and suspending hellos to it for %d s",
+	c.logLine(event.LevelNotice, fmt.Sprintf("%s %s, as during CLIENT PAUSE WRITE: reconnecting, and suspending hellos to it for %d s",
 		i.describe(c), symptom, helloSuspension/time.Second))
 	discarded := slices.Clone(l.cmd.pending.all())
 	if !c.isPauseCurrent(l) {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // A master that is told to shut down pauses writes while it waits for lagging replicas, for up to
@@ -30,7 +31,7 @@ func (c *Core) observeShutdown(m *master) {
 	}
 	if wait.seenAt == 0 {
 		wait.seenAt = c.now.Mono
-		c.logLine(LevelNotice, m.describe(c)+" is shutting down, and accepts no writes while it waits for a lagging replica")
+		c.logLine(event.LevelNotice, m.describe(c)+" is shutting down, and accepts no writes while it waits for a lagging replica")
 	}
 	wait.endsAt = c.now.Mono + m.info.ShutdownIn
 	wait.hasSuccessor = wait.hasSuccessor && m.sdown || m.hasOnlyCompleteCandidates()

@@ -10,6 +10,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/event"
 )
 
 // wires is a world of connections for a rig: what was dialled and sent, per
@@ -428,8 +429,8 @@ func TestTroubleWithALinkIsLogged(t *testing.T) {
 			w.pass(3 * time.Second)
 			w.down(6379, tc.pubsub, false)
 			es := w.step(LinkDown{Link: w.to(6379, tc.pubsub), Reason: "Network is unreachable"})
-			want := Emit{Event{
-				Name: tc.want, Payload: "master mm 10.0.0.1 6379 #Network is unreachable", Level: LevelDebug, LogOnly: true,
+			want := Emit{event.Event{
+				Name: tc.want, Payload: "master mm 10.0.0.1 6379 #Network is unreachable", Level: event.LevelDebug, LogOnly: true,
 				Master: "mm", Kind: "master", Instance: "10.0.0.1:6379",
 			}}
 			require.True(t, slices.ContainsFunc(es, func(e Effect) bool { return e.Action == want }), "%v", es)

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/sentinel/event"
 )
 
 // Who cannot be reached for want of our own descriptors, say, is not taken for
@@ -27,7 +29,7 @@ func TestWantOfDescriptorsIsNoSignOfDeath(t *testing.T) {
 			case Dial:
 				pending = append(pending, r.step(LinkDown{Link: a.Link, Ours: true, Reason: "Too many open files"})...)
 			case Emit:
-				if strings.Contains(a.Event.Payload, "Too many open files") && a.Event.Level == LevelWarning {
+				if strings.Contains(a.Event.Payload, "Too many open files") && a.Event.Level == event.LevelWarning {
 					warnings++
 				}
 			}

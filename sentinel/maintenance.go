@@ -9,6 +9,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/refusal"
 )
 
@@ -191,9 +192,9 @@ func (c *Core) setMaintenance(m *master, said conf.Maintenance, lasts time.Durat
 		if !was {
 			c.distrustRestartsSince(m, said.Stamp)
 		}
-		c.logLine(LevelWarning, "Maintenance of '"+m.familyName()+"' started for "+strconv.FormatInt(int64(lasts/time.Second), 10)+" s by Sentinel "+shortID(said.By))
+		c.logLine(event.LevelWarning, "Maintenance of '"+m.familyName()+"' started for "+strconv.FormatInt(int64(lasts/time.Second), 10)+" s by Sentinel "+shortID(said.By))
 	case was:
-		c.logLine(LevelWarning, "Maintenance of '"+m.familyName()+"' ended")
+		c.logLine(event.LevelWarning, "Maintenance of '"+m.familyName()+"' ended")
 	}
 	for _, p := range m.peers {
 		// A peer that misses OFF stays in maintenance until the original end.
@@ -285,7 +286,7 @@ func (c *Core) endMaintenance(m *master) {
 	if said := m.options.Maintenance; said.End > 0 && !c.inMaintenance(m) {
 		said.End = 0
 		c.noteMaintenance(m, said, m.maintained)
-		c.logLine(LevelWarning, "Maintenance of '"+m.familyName()+"' ended")
+		c.logLine(event.LevelWarning, "Maintenance of '"+m.familyName()+"' ended")
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // addMaster starts to watch a master, which may stand for a shard of a cluster. Its votes begin at the current epoch, so
@@ -180,7 +181,7 @@ func (c *Core) removeMaster(m *master) {
 	invariant.That(c.byName[m.name] == m, "K-2.9", "removing %s, which is not monitored", m.name)
 	c.change() // before the rest: nobody is to be told of what a crash would undo
 	c.emit(Show{Master: m.name, Gone: true})
-	c.event(eventMonitorEnd, &m.instance, "")
+	c.event(event.MonitorEnd, &m.instance, "")
 	if m.leases != nil {
 		c.touch(m.leases)
 	}
@@ -233,7 +234,7 @@ func (c *Core) resetMaster(m *master) {
 	c.restartClocks(m.link)
 	m.infoPoll.request()
 	c.show(m)
-	c.event(eventResetMaster, &m.instance, "")
+	c.event(event.ResetMaster, &m.instance, "")
 	c.touchMaster(m)
 }
 
@@ -283,7 +284,7 @@ func (c *Core) touchMaster(m *master) {
 
 // announceMonitor tells that m is watched.
 func (c *Core) announceMonitor(m *master) {
-	c.event(eventMonitor, &m.instance, " quorum "+itoa(m.options.Quorum))
+	c.event(event.Monitor, &m.instance, " quorum "+itoa(m.options.Quorum))
 }
 
 // addrKey is one of the ways to name the address of a master.

@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/base/invariant"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // introduce finds the peer that sent h, or makes it known; nil if it cannot be.
@@ -74,15 +75,15 @@ func (c *Core) admit(m *master, h helloMessage, at replication.Addr, from *insta
 	case there == nil:
 	case there.addr.Same(at):
 		vouched = there.vouched
-		c.event(eventSentinelInvalidAddr, &there.instance, "")
+		c.event(event.SentinelInvalidAddr, &there.instance, "")
 		c.removePeer(there)
 	default:
-		c.logLine(LevelNotice, there.describe(c)+" removed: it never replied, and the limit of known Sentinels has been reached")
+		c.logLine(event.LevelNotice, there.describe(c)+" removed: it never replied, and the limit of known Sentinels has been reached")
 		c.removePeer(there)
 	}
 	p := c.newPeer(m, addr, h.runID)
 	p.vouched = p.vouched || vouched
-	c.event(eventSentinel, &p.instance, "")
+	c.event(event.Sentinel, &p.instance, "")
 	c.tellMaintenance(p)
 	c.changeMaster(m)
 	c.touch(&m.node)
@@ -153,7 +154,7 @@ func (c *Core) hearMove(m *master, p *peer, h helloMessage, at replication.Addr,
 	p.claim = claimed{}
 	e := c.about(&m.instance, fmt.Sprintf(" ip %s port %d for %s", h.ip, h.port, h.runID))
 	e.RunID = h.runID
-	c.say(eventSentinelAddressSwitch, e, m)
+	c.say(event.SentinelAddressSwitch, e, m)
 	c.movePeer(m, p, addr)
 }
 
@@ -186,7 +187,7 @@ func (c *Core) movePeer(m *master, p *peer, addr replication.Addr) {
 		c.restartClocks(p.link)
 	}
 	if others > 0 {
-		c.event(eventSentinelAddressUpdate, &p.instance,
+		c.event(event.SentinelAddressUpdate, &p.instance,
 			fmt.Sprintf(" %d additional matching instances", others))
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/event"
 )
 
 // ackWaiter holds the reply to an operator's command until every connected peer has
@@ -94,7 +95,7 @@ func (w *ackWaiter) logAndBuildReply(c *Core) resp.Value {
 		return resp.OK
 	}
 	by := "not acknowledged by " + strings.Join(reasons, ". ")
-	c.logLine(LevelWarning, "SENTINEL "+strings.Join(first.words, " ")+" is "+by)
+	c.logLine(event.LevelWarning, "SENTINEL "+strings.Join(first.words, " ")+" is "+by)
 	switch maintenance := first.kind == deliverMaintenanceOn || first.kind == deliverMaintenanceOff; {
 	case decisive != nil && first.kind == deliverMaintenanceOn:
 		return resp.Err("ERR Maintenance of '" + plain(decisive.familyName()) + "' is set on this Sentinel but is not effective: " + by)

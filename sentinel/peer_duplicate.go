@@ -7,6 +7,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // A peer entry with this Sentinel's own address raises the majority but can never vote.
@@ -31,8 +32,8 @@ func (c *Core) removeDuplicates(l *link) {
 		if !c.hasListened(i.of, quiet) {
 			continue
 		}
-		c.event(eventSentinelInvalidAddr, i, "")
-		c.logLine(LevelWarning, "Removed "+i.describe(c)+" from the voters: its address belongs to this Sentinel and its run id sends no hellos")
+		c.event(event.SentinelInvalidAddr, i, "")
+		c.logLine(event.LevelWarning, "Removed "+i.describe(c)+" from the voters: its address belongs to this Sentinel and its run id sends no hellos")
 		m := i.of
 		c.removePeer(i.peer)
 		// An election keeps the majority that it started with, which may be out of reach.

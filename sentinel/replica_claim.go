@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // An address changes hands: where a replica of ours was, the master of another group
@@ -56,7 +57,7 @@ func (c *Core) recognise(r *replica) {
 		r.identity.strangeAt = 0
 	case r.identity.strangeAt == 0:
 		r.identity.strangeAt = max(c.now.Mono, 1)
-		c.logLine(LevelNotice, fmt.Sprintf("%s is an unknown master, so this Sentinel does not reconfigure it yet (run ID %s)", r.describe(c), in.RunID))
+		c.logLine(event.LevelNotice, fmt.Sprintf("%s is an unknown master, so this Sentinel does not reconfigure it yet (run ID %s)", r.describe(c), in.RunID))
 	}
 	c.noteReusedAddress(r)
 	c.judgeClaims(r)

@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/rules/health"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // This file repairs the replication links that health.LinkWatch finds stalled.
@@ -65,7 +66,7 @@ func (c *Core) considerStalledLink(m *master, r *replica) {
 		return
 	}
 	r.linkWatch.Stop()
-	c.logLine(LevelNotice, "Reconnecting "+r.describe(c)+" to its master: both respond again, but the replication link is stalled")
+	c.logLine(event.LevelNotice, "Reconnecting "+r.describe(c)+" to its master: both respond again, but the replication link is stalled")
 	if m.synchronous() && m.connected() && sample.BlocksWrites(m.sync.record.Replicas) {
 		c.sendGated(&m.link.cmd, pending{is: sendRelink, inst: &m.instance}, []string{m.rename("CLIENT"), "KILL", "TYPE", "slave"})
 	}
@@ -93,7 +94,7 @@ func (c *Core) closeLinksOfFormerIP(m *master, r *replica) {
 		return
 	}
 	n.relinked = append(n.relinked, m.addr.Port)
-	c.logLine(LevelNotice, "Closing the replication links of "+m.describe(c)+", because it still has links at its former IP "+n.formerIP)
+	c.logLine(event.LevelNotice, "Closing the replication links of "+m.describe(c)+", because it still has links at its former IP "+n.formerIP)
 	c.sendGated(&m.link.cmd, pending{is: sendRelink, inst: &m.instance}, []string{m.rename("CLIENT"), "KILL", "TYPE", "slave"})
 }
 

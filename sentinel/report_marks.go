@@ -8,6 +8,7 @@ import (
 
 	"gosentinel/internal/base/plural"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
 )
@@ -67,47 +68,47 @@ const us = "us"
 // called before the events of the same step that come behind.
 //
 // Rule: O-36, O-39.
-func (c *Core) report(t eventType, e *Event, m *master) {
+func (c *Core) report(t event.Type, e *event.Event, m *master) {
 	ofMaster := e.Kind == kindMaster.String()
 	switch t {
-	case eventSDown:
+	case event.SDown:
 		if ofMaster {
 			c.reportDown(m)
 		}
-	case eventODown:
+	case event.ODown:
 		c.reportAgreement(m)
-	case eventVoteForLeader:
+	case event.VoteForLeader:
 		c.reportVote(m, e)
-	case eventTryFailover:
+	case event.TryFailover:
 		c.endHold(m)
 		c.openReport(m, [...]string{automatic: "down", byHand: "manual", coordinated: "coordinated", ofDispute: "repair", ofHandover: "repair"}[m.failover.kind])
 		m.openReport.routine = m.openReport.routine && m.changesMembers()
-	case eventElectedLeader:
+	case event.ElectedLeader:
 		c.reportElection(m)
-	case eventSelectedSlave:
+	case event.SelectedSlave:
 		c.reportChoice(m, e.Instance)
-	case eventFailoverStateWaitPromotion:
+	case event.FailoverStateWaitPromotion:
 		c.reportOrder(m, e.Instance)
-	case eventPromotedSlave:
+	case event.PromotedSlave:
 		c.reportPromotion(m, e.Instance)
-	case eventSlaveReconfSent, eventSlaveReconfDone:
-		c.markEvent(m, e, map[eventType]string{eventSlaveReconfSent: "reconf_sent", eventSlaveReconfDone: "reconf_done"}[t])
-		if t == eventSlaveReconfDone {
+	case event.SlaveReconfSent, event.SlaveReconfDone:
+		c.markEvent(m, e, map[event.Type]string{event.SlaveReconfSent: "reconf_sent", event.SlaveReconfDone: "reconf_done"}[t])
+		if t == event.SlaveReconfDone {
 			c.reportFirstReplica(m)
 		}
-	case eventFailoverEnd, eventFailoverEndForTimeout:
+	case event.FailoverEnd, event.FailoverEndForTimeout:
 		if x := m.openReport; x != nil && x.proven != never {
 			x.Phases["reconfigure_us"] = micros(c.now.Mono - x.proven)
 		}
-	case eventFailoverAbortNotElected, eventFailoverAbortNoGoodSlave, eventFailoverAbortSlaveTimeout:
-		c.reportAbort(m, map[eventType]string{eventFailoverAbortNotElected: "not_elected", eventFailoverAbortNoGoodSlave: "no_good_replica", eventFailoverAbortSlaveTimeout: "promotion_timeout"}[t])
-	case eventSwitchMaster, eventSwitchMasterHeard:
-		c.reportSwitch(m, e.Instance, t == eventSwitchMaster)
-	case eventSDownEnd, eventODownEnd:
+	case event.FailoverAbortNotElected, event.FailoverAbortNoGoodSlave, event.FailoverAbortSlaveTimeout:
+		c.reportAbort(m, map[event.Type]string{event.FailoverAbortNotElected: "not_elected", event.FailoverAbortNoGoodSlave: "no_good_replica", event.FailoverAbortSlaveTimeout: "promotion_timeout"}[t])
+	case event.SwitchMaster, event.SwitchMasterHeard:
+		c.reportSwitch(m, e.Instance, t == event.SwitchMaster)
+	case event.SDownEnd, event.ODownEnd:
 		if ofMaster && m.openReport != nil && m.failover.state == stateNone && !m.sdown {
 			c.reportRecovery(m)
 		}
-	case eventResetMaster, eventMonitorEnd:
+	case event.ResetMaster, event.MonitorEnd:
 		c.closeReport(m, "removed")
 	}
 }
@@ -147,7 +148,7 @@ func (c *Core) mark(m *master, code, who, format string, args ...any) {
 }
 
 // markEvent notes an event about a replica.
-func (c *Core) markEvent(m *master, e *Event, code string) {
+func (c *Core) markEvent(m *master, e *event.Event, code string) {
 	what := "was sent the new master's address"
 	if code == "reconf_done" {
 		what = "replicates from the new master"
@@ -237,7 +238,7 @@ func (c *Core) reportElection(m *master) {
 
 // reportVote notes a vote of ours. With the first one the shell gets the report: if
 // we die now, a trace of it is left.
-func (c *Core) reportVote(m *master, e *Event) {
+func (c *Core) reportVote(m *master, e *event.Event) {
 	x := c.openReport(m, "learnt")
 	if !c.reportClusterPromotion(m, c.successor(m)) && e.RunID != c.myID && m.shard != nil {
 		x.mayHaveOrdered = true
@@ -334,8 +335,8 @@ func (c *Core) reportFirstReplica(m *master) {
 // report is handed in immediately, because no other Sentinel has this fact.
 //
 // Rule: O-122.
-func (c *Core) reportLoss(e *Event) {
-	loss := map[LogCode]string{LogSyncLossAccepted: status.LossAccepted, LogSyncColdStart: status.LossColdStart, LogBestCopyPromoted: status.LossBestCopy}[e.Code]
+func (c *Core) reportLoss(e *event.Event) {
+	loss := map[event.LogCode]string{event.LogSyncLossAccepted: status.LossAccepted, event.LogSyncColdStart: status.LossColdStart, event.LogBestCopyPromoted: status.LossBestCopy}[e.Code]
 	if m := c.byName[e.Master]; loss != "" && m != nil {
 		x := c.openReport(m, "down")
 		x.Loss, x.handedIn = loss, true

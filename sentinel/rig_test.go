@@ -12,6 +12,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/event"
 )
 
 // rig drives one Core by hand, on virtual time.
@@ -236,7 +237,7 @@ func told(es []Effect) (out []string) {
 	return out
 }
 
-func levelMark(l Level) string { return [...]string{".", "-", "*", "#"}[l] }
+func levelMark(l event.Level) string { return [...]string{".", "-", "*", "#"}[l] }
 
 // pairs is a map reply as a Go map, with its keys in order.
 func pairs(t *testing.T, v resp.Value) (keys []string, values map[string]string) {

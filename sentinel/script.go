@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/scripts"
 )
 
@@ -25,7 +26,7 @@ func (s *scriptNode) act(c *Core) {
 	for _, order := range s.Advance(c.now.Mono, c.params.ScriptMaxRuntime) {
 		j := order.Job
 		if order.Kill {
-			c.say(eventScriptTimeout, Event{Payload: fmt.Sprintf("%s %d", j.Argv[0], j.PID)}, nil)
+			c.say(event.ScriptTimeout, event.Event{Payload: fmt.Sprintf("%s %d", j.Argv[0], j.PID)}, nil)
 			c.emit(KillJob{Job: JobID(j.ID)})
 		} else {
 			c.emit(RunScript{Job: JobID(j.ID), Argv: slices.Clone(j.Argv)})
@@ -48,7 +49,7 @@ func (c *Core) scriptUp(in ScriptUp) {
 		return
 	}
 	j.Started(c.now.Mono, in.PID)
-	c.say(eventScriptChild, Event{Payload: itoa(in.PID)}, nil)
+	c.say(event.ScriptChild, event.Event{Payload: itoa(in.PID)}, nil)
 	c.touch(&c.scripts)
 }
 
@@ -58,13 +59,13 @@ func (c *Core) scriptDone(in ScriptDone) {
 	if j == nil {
 		return
 	}
-	c.say(eventScriptChildEnd, Event{Payload: fmt.Sprintf("%d %d %d", j.PID, in.Code, in.Signal)}, nil)
+	c.say(event.ScriptChildEnd, event.Event{Payload: fmt.Sprintf("%d %d %d", j.PID, in.Code, in.Signal)}, nil)
 	c.scriptEnded(j, in.Code, in.Signal)
 }
 
 func (c *Core) scriptEnded(j *scripts.Job, code, signal int) {
 	c.touch(&c.scripts)
 	if c.scripts.Exited(j, code, signal, c.now.Mono, c.params.ScriptRetryDelay) {
-		c.say(eventScriptError, Event{Payload: fmt.Sprintf("%s %d %d", j.Argv[0], signal, code)}, nil)
+		c.say(event.ScriptError, event.Event{Payload: fmt.Sprintf("%s %d %d", j.Argv[0], signal, code)}, nil)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/event"
 )
 
 // scripted is a rig whose master has a notification script, with n events told.
@@ -17,7 +18,7 @@ func scripted(t *testing.T, n int) (*rig, []Effect) {
 	r := newRig(t, watched("mm", "10.0.0.1", 6379, 2))
 	r.c.byName["mm"].options.NotificationScript = "/n"
 	for i := range n {
-		r.c.say(eventODown, Event{Payload: fmt.Sprint(i)}, r.c.byName["mm"])
+		r.c.say(event.ODown, event.Event{Payload: fmt.Sprint(i)}, r.c.byName["mm"])
 	}
 	return r, r.step(Tick{})
 }
@@ -35,8 +36,8 @@ func runs(es []Effect) (jobs []RunScript) {
 func TestNotificationScript(t *testing.T) {
 	r, es := scripted(t, 0)
 	require.Empty(t, runs(es))
-	r.c.event(eventODown, &r.c.byName["mm"].instance, " #quorum 1/1")
-	r.c.event(eventSlave, &r.c.byName["mm"].instance, "")
+	r.c.event(event.ODown, &r.c.byName["mm"].instance, " #quorum 1/1")
+	r.c.event(event.Slave, &r.c.byName["mm"].instance, "")
 	require.Equal(t, []RunScript{{Job: 1, Argv: []string{"/n", "+odown", "master mm 10.0.0.1 6379 #quorum 1/1"}}}, runs(r.step(Tick{})),
 		"at once, for warnings only")
 }
@@ -138,13 +139,13 @@ func TestScriptQueueIsBounded(t *testing.T) {
 	require.Empty(t, runs(es))
 	m := r.c.byName["mm"]
 	for i := range 20 {
-		r.c.say(eventODown, Event{Payload: fmt.Sprint(i)}, m)
+		r.c.say(event.ODown, event.Event{Payload: fmt.Sprint(i)}, m)
 	}
 	jobs := runs(r.step(Tick{}))
 	require.Len(t, jobs, 16, "so many run at once")
 	require.Equal(t, "0", jobs[0].Argv[2])
 	for i := 20; i < 300; i++ {
-		r.c.say(eventODown, Event{Payload: fmt.Sprint(i)}, m)
+		r.c.say(event.ODown, event.Event{Payload: fmt.Sprint(i)}, m)
 	}
 	require.Empty(t, runs(r.step(Tick{})))
 	require.Len(t, r.c.scripts.Jobs(), 256)

@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/internal/rules/cluster"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // arrange has the masters of the core be what the shards of the cluster are. Who owns the
@@ -151,7 +152,7 @@ func (c *Core) arrangeNodes(m *master, s *cluster.Shard) {
 		}
 		r := c.newReplica(m, at)
 		c.changeMaster(m)
-		c.event(eventSlave, &r.instance, "")
+		c.event(event.Slave, &r.instance, "")
 	}
 	for _, r := range slices.Clone(m.replicas) {
 		if n := rc.view.At(r.addr.WithAlias("")); n == nil || c.isElsewhere(m, n) {
@@ -230,7 +231,7 @@ func (c *Core) nameShards(rc *redisCluster) {
 func (c *Core) endName(m *master) {
 	c.changeMaster(m)
 	c.emit(Show{Master: m.name, Gone: true})
-	c.event(eventMonitorEnd, &m.instance, "")
+	c.event(event.MonitorEnd, &m.instance, "")
 	delete(c.byName, m.name)
 }
 

@@ -1,5 +1,7 @@
 package sentinel
 
+import "gosentinel/sentinel/event"
+
 // simulation is the set of points at which this Sentinel is to die. The zero
 // simulation is none.
 //
@@ -23,7 +25,7 @@ func (c *Core) simulateCrash(point simulation) {
 	if c.simulate&point == 0 {
 		return
 	}
-	c.logLine(LevelWarning, "Sentinel CRASH because of SENTINEL simulate-failure")
+	c.logLine(event.LevelWarning, "Sentinel CRASH because of SENTINEL simulate-failure")
 	c.emit(Exit{Code: crashStatus})
 	c.dying = true
 }

@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/internal/base/plural"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // SENTINEL FORGET stops monitoring a member immediately, but the member counts for a failover until
@@ -54,7 +55,7 @@ func (c *Core) reviewForgotten(m *master) {
 		case r == nil:
 			return member < 0
 		case r.reportedOnThisConnection() && r.role == replication.Replica && (c.isMember(r) || startedAsReplica(&r.info)):
-			c.logLine(LevelWarning, "Replica "+r.name+" of '"+m.name+"' returned before it left the synchronous group, so SENTINEL FORGET is cancelled")
+			c.logLine(event.LevelWarning, "Replica "+r.name+" of '"+m.name+"' returned before it left the synchronous group, so SENTINEL FORGET is cancelled")
 			c.askAnew(&r.instance)
 			return true
 		}

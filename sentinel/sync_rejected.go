@@ -7,6 +7,7 @@ import (
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/status"
 )
 
@@ -135,7 +136,7 @@ func (c *Core) findLoneFailures(m *master) {
 
 func (c *Core) markRejecting(r *replica) {
 	if !r.isRejecting() {
-		c.logLine(LevelWarning, r.describe(c)+" "+syncrep.Rejecting.Describe()+", so it is not a valid copy until it has taken a full sync. Its log names the commands")
+		c.logLine(event.LevelWarning, r.describe(c)+" "+syncrep.Rejecting.Describe()+", so it is not a valid copy until it has taken a full sync. Its log names the commands")
 	}
 	memory := &r.process.doubt.rejections
 	memory.found, memory.foundCount, memory.repairedCount, memory.stoppedGroup = true, memory.count, 0, false

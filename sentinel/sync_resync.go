@@ -7,6 +7,7 @@ import (
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // A replica's offset can overstate its data in two ways that only its past shows.
@@ -103,7 +104,7 @@ func (c *Core) acceptFullSync(r *replica) {
 	doubt := &r.process.doubt
 	if r.isRejecting() {
 		doubt.rejections.repairedCount = doubt.rejections.count
-		c.logLine(LevelNotice, r.describe(c)+" has taken a full sync, so it is a valid copy again")
+		c.logLine(event.LevelNotice, r.describe(c)+" has taken a full sync, so it is a valid copy again")
 		c.syncChanged(r.of)
 	}
 	doubt.resyncAt, doubt.resyncedAt = 0, 0
@@ -142,7 +143,7 @@ func (c *Core) resyncUpgraded(m *master) {
 // forceFullSync needs ensureSafeToRepoint. why completes a sentence about r.
 func (c *Core) forceFullSync(r *replica, why string) {
 	m := r.of
-	c.logLine(LevelNotice, "Forcing a full sync of "+r.describe(c)+", which "+why)
+	c.logLine(event.LevelNotice, "Forcing a full sync of "+r.describe(c)+", which "+why)
 	c.sendGated(&r.link.cmd, pending{is: sendResync, inst: &r.instance}, replication.Resync(m.rename, c.replicaofHost(&r.instance, m.addr), m.addr.Port)...)
 }
 

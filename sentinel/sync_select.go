@@ -10,6 +10,7 @@ import (
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/event"
 )
 
 // The leader's part of synchronous mode. Proxies acknowledge nothing from the election on (P-23),
@@ -75,7 +76,7 @@ func (c *Core) selectSynchronously(m *master) {
 		return
 	}
 	if why := c.syncFailoverBlocked(m).String(); why != "" && m.synchronous() {
-		c.logLine(LevelWarning, "Failover of '"+m.name+"' is blocked: "+why)
+		c.logLine(event.LevelWarning, "Failover of '"+m.name+"' is blocked: "+why)
 	}
 	c.noGoodReplica(m)
 }
@@ -178,7 +179,7 @@ func (c *Core) logMemberChanges(m *master, next *syncrep.Record) {
 		for _, member := range next.Members {
 			names = append(names, member.Name())
 		}
-		c.logLine(LevelNotice, fmt.Sprintf("Synchronous group of '%s' in epoch %d: sync-replicas %d, members %s", m.name, next.Epoch, next.Replicas, strings.Join(names, " ")))
+		c.logLine(event.LevelNotice, fmt.Sprintf("Synchronous group of '%s' in epoch %d: sync-replicas %d, members %s", m.name, next.Epoch, next.Replicas, strings.Join(names, " ")))
 	}
 }
 
@@ -240,7 +241,7 @@ func (c *Core) levelReplicas(m *master, d *decision, servers []syncrep.Server) b
 	}
 	for _, k := range d.sync.Streaming {
 		if c.mayDetach(d.server(k)) {
-			c.detach(d.server(k), LevelNotice, "it cannot get ahead of the new master")
+			c.detach(d.server(k), event.LevelNotice, "it cannot get ahead of the new master")
 		}
 	}
 	return c.now.Mono < a.detachedAt+levelLimit
@@ -301,7 +302,7 @@ func (c *Core) logSyncChoice(m *master, d *decision) {
 		if !m.failover.want.force && c.syncWaitIsOver(m) {
 			cause = "after wait-for-best-copy"
 		}
-		c.logCoded(LevelWarning, Event{Code: LogSyncLossAccepted, Master: m.name, Epoch: uint64(m.failover.epoch)},
+		c.logCoded(event.LevelWarning, event.Event{Code: event.LogSyncLossAccepted, Master: m.name, Epoch: uint64(m.failover.epoch)},
 			fmt.Sprintf("Failover of '%s' %s promotes %s, and acknowledged writes may be lost: %s", m.name, cause, name, why+caveat))
 	case syncrep.ColdStart:
 		which := "All members"
@@ -318,10 +319,10 @@ func (c *Core) logSyncChoice(m *master, d *decision) {
 			// An append-only file lacks at most two seconds of writes.
 			m.noteRisk(d.chosen().addr, "all members had restarted, and it has no append-only file, so it lacks the writes after its last snapshot")
 		}
-		c.logCoded(LevelWarning, Event{Code: LogSyncColdStart, Master: m.name, Epoch: uint64(m.failover.epoch)},
+		c.logCoded(event.LevelWarning, event.Event{Code: event.LogSyncColdStart, Master: m.name, Epoch: uint64(m.failover.epoch)},
 			fmt.Sprintf("%s of '%s' have restarted. Promoting %s, which %s; writes that it lacks are lost%s", which, m.name, name, claim, caveat))
 	case syncrep.DurableMaster:
-		c.logLine(LevelWarning, fmt.Sprintf("Master %s of '%s' has restarted with appendfsync always, so it has every acknowledged write", name, m.name))
+		c.logLine(event.LevelWarning, fmt.Sprintf("Master %s of '%s' has restarted with appendfsync always, so it has every acknowledged write", name, m.name))
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/internal/wire/syntax"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
 )
@@ -302,12 +303,12 @@ func (c *Core) logSyncStatus(m *master) {
 	if unchecked || settling && (sync.State == status.SyncBlocked || sync.State == status.SyncActivating) {
 		return
 	}
-	level, text := LevelWarning, string(sync.State)+": "+reasonWithAlternative(&sync)
+	level, text := event.LevelWarning, string(sync.State)+": "+reasonWithAlternative(&sync)
 	switch {
 	case sync.State == status.SyncOff:
 		text = ""
 	case sync.State == status.SyncActive:
-		level, text = LevelNotice, fmt.Sprintf("active with sync-replicas %d", sync.Replicas)
+		level, text = event.LevelNotice, fmt.Sprintf("active with sync-replicas %d", sync.Replicas)
 	case m.sdown && c.heldBy(m) != nil:
 		text = "blocked: the master is down, and the failover is on hold" // the reason counts down
 	}

@@ -20,6 +20,7 @@ import (
 	"gosentinel/internal/daemon/logging"
 	"gosentinel/internal/daemon/web"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/status"
 )
 
@@ -81,7 +82,7 @@ func TestLogFormats(t *testing.T) {
 	require.Regexp(t, `^<4>4711:X .* # a\n<5>4711:X .* \* b\n$`, out.String())
 	out.Reset()
 	s.SetFormat(logging.Format{JSON: true})
-	s.Logger().LogAttrs(context.Background(), logging.LevelWarning, "+sdown master mm 1 2", attributes(sentinel.Event{Name: "+sdown", Master: "mm", Epoch: 3})...)
+	s.Logger().LogAttrs(context.Background(), logging.LevelWarning, "+sdown master mm 1 2", attributes(event.Event{Name: "+sdown", Master: "mm", Epoch: 3})...)
 	s.Flush(patience)
 	var line map[string]any
 	require.NoError(t, json.Unmarshal(out.Bytes(), &line))

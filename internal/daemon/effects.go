@@ -9,6 +9,7 @@ import (
 	"gosentinel/internal/daemon/logging"
 	"gosentinel/internal/wire/escape"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/status"
 )
 
@@ -75,12 +76,12 @@ func (n *node) act(a sentinel.Action) {
 // line for the log, which may be about what somebody sends us.
 //
 // Rule: B-901, C-115.
-func (n *node) emit(e sentinel.Event) {
+func (n *node) emit(e event.Event) {
 	level := eventLevel(e.Level)
 	if n.log.Enabled(context.Background(), level) {
 		n.log.LogAttrs(context.Background(), level, e.Line(), attributes(e)...)
 	}
-	if started := n.ready == nil; started && e.Level == sentinel.LevelWarning && !e.LogOnly {
+	if started := n.ready == nil; started && e.Level == event.LevelWarning && !e.LogOnly {
 		n.calmAt = n.clock.now().Mono + eventful
 	}
 	if !e.LogOnly {
@@ -93,7 +94,7 @@ func (n *node) emit(e sentinel.Event) {
 }
 
 // attributes are what an event says, for logs that have fields.
-func attributes(e sentinel.Event) (attrs []slog.Attr) {
+func attributes(e event.Event) (attrs []slog.Attr) {
 	for _, f := range [...]struct{ key, value string }{{"event", e.Name}, {"master", e.Master}, {"kind", e.Kind}, {"instance", e.Instance}, {"run_id", e.RunID}} {
 		if f.value != "" {
 			attrs = append(attrs, slog.String(f.key, escape.Encode(f.value)))
@@ -119,13 +120,13 @@ func (n *node) report(r *status.Report) {
 }
 
 // eventLevel is the log level of an event's level.
-func eventLevel(l sentinel.Level) slog.Level {
+func eventLevel(l event.Level) slog.Level {
 	switch l {
-	case sentinel.LevelDebug:
+	case event.LevelDebug:
 		return logging.LevelDebug
-	case sentinel.LevelVerbose:
+	case event.LevelVerbose:
 		return logging.LevelVerbose
-	case sentinel.LevelNotice:
+	case event.LevelNotice:
 		return logging.LevelNotice
 	default:
 		return logging.LevelWarning

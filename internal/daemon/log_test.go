@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/daemon/logging"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 )
 
 // patience is how long a test waits for what must happen.
@@ -32,8 +32,8 @@ func readFile(t *testing.T, path string) string {
 
 // Rule: C-113, B-902.
 func TestEventLevels(t *testing.T) {
-	for level, mark := range map[sentinel.Level]byte{
-		sentinel.LevelDebug: '.', sentinel.LevelVerbose: '-', sentinel.LevelNotice: '*', sentinel.LevelWarning: '#',
+	for level, mark := range map[event.Level]byte{
+		event.LevelDebug: '.', event.LevelVerbose: '-', event.LevelNotice: '*', event.LevelWarning: '#',
 	} {
 		require.Equal(t, logging.LevelOfMark(mark), eventLevel(level))
 	}

@@ -16,6 +16,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/daemon/link"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 )
 
 // looks tells whether a look at the core is answered.
@@ -70,7 +71,7 @@ func TestNoLookWhileSomethingHappens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		core := &testCore{step: func(_ sentinel.Stamp, in sentinel.Input) []sentinel.Effect {
 			if _, ok := in.(sentinel.Request); ok {
-				return []sentinel.Effect{{Action: sentinel.Emit{Event: sentinel.Event{Name: "+sdown", Level: sentinel.LevelWarning}}}}
+				return []sentinel.Effect{{Action: sentinel.Emit{Event: event.Event{Name: "+sdown", Level: event.LevelWarning}}}}
 			}
 			return nil
 		}}

@@ -19,6 +19,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 )
 
 // Rule: S2.8: a Tick when it is due, not before and not twice.
@@ -98,10 +99,10 @@ func TestEffectsOfTheStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		core := &testCore{}
 		for _, a := range []sentinel.Action{
-			sentinel.Emit{Event: sentinel.Event{Name: "+monitor", Payload: "master m", Level: sentinel.LevelWarning}},
-			sentinel.Emit{Event: sentinel.Event{Payload: "Sentinel ID is x", Level: sentinel.LevelNotice, LogOnly: true}},
-			sentinel.Emit{Event: sentinel.Event{Name: "-cmd-link", Payload: "x", Level: sentinel.LevelDebug, LogOnly: true}},
-			sentinel.Emit{Event: sentinel.Event{Name: "+fix", Payload: "x", Level: sentinel.LevelVerbose}},
+			sentinel.Emit{Event: event.Event{Name: "+monitor", Payload: "master m", Level: event.LevelWarning}},
+			sentinel.Emit{Event: event.Event{Payload: "Sentinel ID is x", Level: event.LevelNotice, LogOnly: true}},
+			sentinel.Emit{Event: event.Event{Name: "-cmd-link", Payload: "x", Level: event.LevelDebug, LogOnly: true}},
+			sentinel.Emit{Event: event.Event{Name: "+fix", Payload: "x", Level: event.LevelVerbose}},
 			sentinel.Tell{Channel: "c", Payload: "m"},
 			sentinel.Show{Master: "m", Host: "10.0.0.1", Port: 6379},
 			sentinel.Show{Master: "n", Gone: true},
@@ -136,7 +137,7 @@ func TestStartWaitsForItsWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		core := &testCore{}
 		core.start = []sentinel.Effect{core.change(),
-			{After: 1, Action: sentinel.Emit{Event: sentinel.Event{Payload: "Sentinel ID is x", Level: sentinel.LevelNotice, LogOnly: true}}}}
+			{After: 1, Action: sentinel.Emit{Event: event.Event{Payload: "Sentinel ID is x", Level: event.LevelNotice, LogOnly: true}}}}
 		w := newWorld(t, core, nil)
 		free := make(chan struct{})
 		w.disk.SetFault(func(op, _ string) error {
@@ -522,16 +523,16 @@ func TestClientsYieldWhileSomethingHappens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const each = 100 * time.Microsecond
 		core := &testCore{deadline: time.Hour, start: []sentinel.Effect{
-			{Action: sentinel.Emit{Event: sentinel.Event{Name: "+monitor", Level: sentinel.LevelWarning}}},
+			{Action: sentinel.Emit{Event: event.Event{Name: "+monitor", Level: event.LevelWarning}}},
 		}}
 		core.step = func(_ sentinel.Stamp, in sentinel.Input) []sentinel.Effect {
 			switch in.(type) {
 			case sentinel.Request:
 				time.Sleep(each)
 			case sentinel.LinkDown:
-				return []sentinel.Effect{{Action: sentinel.Emit{Event: sentinel.Event{Name: "+sdown", Level: sentinel.LevelWarning}}}}
+				return []sentinel.Effect{{Action: sentinel.Emit{Event: event.Event{Name: "+sdown", Level: event.LevelWarning}}}}
 			case sentinel.LinkUp:
-				return []sentinel.Effect{{Action: sentinel.Emit{Event: sentinel.Event{Name: "+slave", Level: sentinel.LevelNotice}}}}
+				return []sentinel.Effect{{Action: sentinel.Emit{Event: event.Event{Name: "+slave", Level: event.LevelNotice}}}}
 			}
 			return nil
 		}
@@ -564,7 +565,7 @@ func TestClientsRestOnlySoLong(t *testing.T) {
 		core := &testCore{deadline: time.Hour}
 		core.step = func(sentinel.Stamp, sentinel.Input) []sentinel.Effect {
 			time.Sleep(time.Minute)
-			return []sentinel.Effect{{Action: sentinel.Emit{Event: sentinel.Event{Name: "+set", Level: sentinel.LevelWarning}}}}
+			return []sentinel.Effect{{Action: sentinel.Emit{Event: event.Event{Name: "+set", Level: event.LevelWarning}}}}
 		}
 		w := newWorld(t, core, nil)
 		w.start(t)

@@ -14,6 +14,7 @@ import (
 	"gosentinel/internal/sys/safefile"
 	"gosentinel/internal/wire/command"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/outbox"
 	"gosentinel/sentinel/status"
 )
@@ -67,7 +68,7 @@ type links interface {
 
 // watcher is who follows what happens. Its methods must not block.
 type watcher interface {
-	Event(e sentinel.Event)
+	Event(e event.Event)
 	Report(r *status.Report)
 }
 

@@ -8,7 +8,7 @@ import (
 	"gosentinel/internal/daemon/history"
 	"gosentinel/internal/daemon/observer"
 	"gosentinel/internal/wire/resp"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/status"
 )
 
@@ -75,7 +75,7 @@ func newEventFeed(sink eventSink, log *slog.Logger) *eventFeed {
 	return &eventFeed{sink: sink, queue: observer.NewQueue(observer.NewGuard("the HTTP event stream", log), maxPendingUpdates)}
 }
 
-func (f *eventFeed) event(e sentinel.Event) { f.put(func() { f.sink.Event(e) }) }
+func (f *eventFeed) event(e event.Event) { f.put(func() { f.sink.Event(e) }) }
 
 func (f *eventFeed) report(r *status.Report) { f.put(func() { f.sink.Report(r) }) }
 
@@ -93,7 +93,7 @@ func (f *eventFeed) put(update func()) {
 }
 
 // Event implements watcher.
-func (p *service) Event(e sentinel.Event) {
+func (p *service) Event(e event.Event) {
 	if p.events != nil {
 		p.events.event(e)
 	}

@@ -14,13 +14,14 @@ import (
 	"gosentinel/internal/daemon/observer"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/status"
 )
 
 // funcSink calls itself with the kind of each update.
 type funcSink func(kind string)
 
-func (f funcSink) Event(sentinel.Event)  { f("event") }
+func (f funcSink) Event(event.Event)     { f("event") }
 func (f funcSink) Report(*status.Report) { f("report") }
 func (f funcSink) Gap()                  { f("gap") }
 
@@ -32,7 +33,7 @@ func TestObserverPanicsDoNotStopTheLoop(t *testing.T) {
 				return nil
 			}
 			return []sentinel.Effect{
-				{Action: sentinel.Emit{Event: sentinel.Event{Name: "+sdown", Level: sentinel.LevelNotice}}},
+				{Action: sentinel.Emit{Event: event.Event{Name: "+sdown", Level: event.LevelNotice}}},
 				{Action: sentinel.KeepReport{Report: &status.Report{Result: "switched"}}},
 				{Action: sentinel.SetLogLevel{Level: "debug"}},
 			}
@@ -68,7 +69,7 @@ func TestStalledObserverDropsUpdatesAndReportsAGap(t *testing.T) {
 		feed.report(&status.Report{})
 		synctest.Wait()
 		for range maxPendingUpdates + 10 {
-			feed.event(sentinel.Event{})
+			feed.event(event.Event{})
 		}
 		close(release)
 		synctest.Wait()

@@ -7,6 +7,7 @@ import (
 
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 )
 
 // Rule: E-40.
@@ -31,7 +32,7 @@ func TestHangupDoesNotWaitForAStalledWrite(t *testing.T) {
 // Rule: E-40, B-730.
 func TestNewerAddressSupersedesHeldOne(t *testing.T) {
 	event := func(name, master, to string) sentinel.Emit {
-		return sentinel.Emit{Event: sentinel.Event{Name: name, Master: master, Instance: to}}
+		return sentinel.Emit{Event: event.Event{Name: name, Master: master, Instance: to}}
 	}
 	var box Outbox
 	box.Push([]sentinel.Effect{

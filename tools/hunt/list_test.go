@@ -115,7 +115,7 @@ var defects = []defect{
 	}},
 	{name: "announce a tried replica", transcript: "chosen-hangs.txt", shows: `BROKEN .* I-(7|9): .*`, edits: []edit{
 		{"sentinel/failover_wait.go", "r.tried = m.failover.sentOne", `r.tried = m.failover.sentOne
-	c.event(eventPromotedSlave, &r.instance, "")`},
+	c.event(event.PromotedSlave, &r.instance, "")`},
 	}},
 	{name: "silence is loss", transcript: "slow-disk.txt", shows: `s1 \S+ -failover-abort-not-elected`, edits: []edit{
 		{"quorum/tally.go", "if !contended {", "if false {"},
@@ -266,7 +266,7 @@ var defects = []defect{
 		{"sentinel/failover_order.go", "i.replica != nil && c.choosable(m, i.replica):", "false:"},
 	}},
 	{name: "nobody is re-pointed", rule: "I-11", edits: []edit{
-		{"sentinel/failover_repoint.go", "c.sendFollow(m, r, eventSlaveReconfSent)", ""},
+		{"sentinel/failover_repoint.go", "c.sendFollow(m, r, event.SlaveReconfSent)", ""},
 		{"sentinel/info.go", "if c.now.Mono < c.fixTime(m, r) ||", "if true ||"},
 	}},
 	{name: "a master that has handed over is kept", rule: "I-24", first: 3, edits: []edit{

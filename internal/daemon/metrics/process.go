@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/status"
 )
 
@@ -84,8 +84,8 @@ func (p *Process) createSeries() {
 	create(p.saves, "ok", "error")
 	create(p.lookups, "ok", "error")
 	create(p.scripts, "ok", "failed", "killed")
-	for name, level := range sentinel.Events() {
-		if level != sentinel.LevelDebug { // debug events are only logged
+	for name, level := range event.Levels() {
+		if level != event.LevelDebug { // debug events are only logged
 			create(p.events, name)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"gosentinel/internal/wire/escape"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/status"
 )
 
@@ -221,7 +222,7 @@ func (d *decoder) action(kind actionKind) sentinel.Action {
 		return sentinel.Respond{ID: sentinel.ReqID(d.uint()), Value: d.value(d.uint(), 0), IfNotSaved: d.value(d.uint(), 0)}
 	case kindEmit:
 		ev := read[told](d).Event
-		return sentinel.Emit{Event: sentinel.Event{Name: ev.Name, Payload: ev.Payload, Level: ev.Level, LogOnly: ev.LogOnly}}
+		return sentinel.Emit{Event: event.Event{Name: ev.Name, Payload: ev.Payload, Level: ev.Level, LogOnly: ev.LogOnly}}
 	case kindShow:
 		return read[sentinel.Show](d)
 	case kindTell:

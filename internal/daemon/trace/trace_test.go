@@ -20,6 +20,7 @@ import (
 	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/status"
 )
 
@@ -120,7 +121,7 @@ func TestEffectsComeBack(t *testing.T) {
 		{Action: &sentinel.Send{Link: 1, Tag: 2, Cmds: [][]string{{"A"}, {"B", "c"}}, Secret: true}},
 		{Action: &sentinel.Send{Link: 1, Tag: 3, Cmds: [][]string{{"PUBLISH", "PUBLISH", strings.Repeat("x", 2*maxText)}}}},
 		{Action: sentinel.Respond{ID: 1, Value: resp.Pairs(resp.Str("k"), resp.Int(2)), IfNotSaved: resp.Err("ERR")}},
-		{Action: sentinel.Emit{Event: sentinel.Event{Name: "+x", Payload: "y", Level: sentinel.LevelWarning, LogOnly: true}}},
+		{Action: sentinel.Emit{Event: event.Event{Name: "+x", Payload: "y", Level: event.LevelWarning, LogOnly: true}}},
 		{Action: sentinel.Show{Master: "m", Host: "h", Port: 1, Gone: true}},
 		{Action: sentinel.SetLogLevel{Level: "debug"}},
 		{Action: sentinel.Tell{Channel: "c", Payload: "m"}},
@@ -138,12 +139,12 @@ func TestEffectsComeBack(t *testing.T) {
 // Of an event there is only what is told: a recording that was made before its
 // other fields were replays all the same.
 func TestFieldsOfEventsAreNotKept(t *testing.T) {
-	written := func(ev sentinel.Event) []byte {
+	written := func(ev event.Event) []byte {
 		e := newEncoder(nil)
 		e.effects([]sentinel.Effect{{Action: sentinel.Emit{Event: ev}}}, nil)
 		return e.b
 	}
-	told := sentinel.Event{Name: "+x", Payload: "y", Level: sentinel.LevelWarning}
+	told := event.Event{Name: "+x", Payload: "y", Level: event.LevelWarning}
 	full := told
 	full.Master, full.Kind, full.Instance, full.RunID, full.Epoch = "m", "master", "h:1", "r", 1
 	require.Equal(t, written(told), written(full))

@@ -9,6 +9,7 @@ import (
 
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 )
 
 // handle is how msgpack is written: structs as arrays of their fields, strings
@@ -82,10 +83,10 @@ type kept struct{ JSON string }
 // told is what is kept of a sentinel.Emit. The other fields of its event say what
 // the payload says, and come from where that comes from.
 type (
-	told  struct{ Event event }
-	event struct {
+	told      struct{ Event toldEvent }
+	toldEvent struct {
 		Name, Payload string
-		Level         sentinel.Level
+		Level         event.Level
 		LogOnly       bool
 	}
 )
@@ -318,7 +319,7 @@ func (e *encoder) action(a sentinel.Action, mask *masker) {
 	case sentinel.Hangup:
 		e.body(kindHangup, &a)
 	case sentinel.Emit:
-		e.body(kindEmit, &told{event{a.Event.Name, a.Event.Payload, a.Event.Level, a.Event.LogOnly}})
+		e.body(kindEmit, &told{toldEvent{a.Event.Name, a.Event.Payload, a.Event.Level, a.Event.LogOnly}})
 	case sentinel.Show:
 		e.body(kindShow, &a)
 	case sentinel.Tell:

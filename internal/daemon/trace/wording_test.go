@@ -10,13 +10,14 @@ import (
 	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/status"
 )
 
 // Rule: O-43.
 func TestOnlyMessageTextCountsAsRewording(t *testing.T) {
-	log := func(name, text string, level sentinel.Level) sentinel.Action {
-		return sentinel.Emit{Event: sentinel.Event{Name: name, Payload: text, Level: level}}
+	log := func(name, text string, level event.Level) sentinel.Action {
+		return sentinel.Emit{Event: event.Event{Name: name, Payload: text, Level: level}}
 	}
 	reply := func(v resp.Value) sentinel.Action { return sentinel.Respond{ID: 1, Value: v} }
 	mark := func(code, text string) sentinel.Action {

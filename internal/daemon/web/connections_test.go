@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/sys/httpserve"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 )
 
 // listen serves on loopback without timeouts, so that only eviction can free a
@@ -76,7 +76,7 @@ func TestStalledClientsDoNotStarveProbes(t *testing.T) {
 				send(request)
 			}
 			require.Equal(t, http.StatusOK, readResponse(t, send(getLivez+"\r\n")).StatusCode)
-			b.Event(sentinel.Event{Name: "+sdown"})
+			b.Event(event.Event{Name: "+sdown"})
 			follow(t, stream, "event") // the oldest connection, but a stream is not evicted
 		})
 	}

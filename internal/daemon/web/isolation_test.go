@@ -18,6 +18,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/wire/escape"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/status"
 )
 
@@ -55,7 +56,7 @@ func TestArbitraryBytesInNames(t *testing.T) {
 		}
 		stream := bufio.NewScanner(readResponse(t, send("GET /api/v1/events?master="+inURL+" HTTP/1.1\r\nHost: x\r\n\r\n")).Body)
 		for _, about := range names {
-			b.Event(sentinel.Event{Name: "+sdown", Master: about})
+			b.Event(event.Event{Name: "+sdown", Master: about})
 		}
 		_, _, data := follow(t, stream, "event")
 		require.Contains(t, data, `"master":`+string(quoted))
@@ -76,7 +77,7 @@ func TestPanicsAreContained(t *testing.T) {
 
 		// The stream queries the core on the goroutines of timers.
 		b.stream.join("")
-		b.Event(sentinel.Event{Name: "+sdown", Master: "mm"})
+		b.Event(event.Event{Name: "+sdown", Master: "mm"})
 		time.Sleep(2*vitalsEvery + time.Second)
 		b.stream.leave()
 		b.mu.Lock()

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/status"
 )
 
@@ -58,10 +58,10 @@ func TestChanges(t *testing.T) {
 // Rule: O-28a.
 func TestRecentEvents(t *testing.T) {
 	b := newBed(t, nil)
-	b.Event(sentinel.Event{Name: "+sdown", Master: "mm"})
-	b.Event(sentinel.Event{Name: "+sdown", Master: "a/b"})
-	b.Event(sentinel.Event{Name: "only in the log", Master: "mm", LogOnly: true})
-	b.Event(sentinel.Event{Name: "+odown", Master: "mm"})
+	b.Event(event.Event{Name: "+sdown", Master: "mm"})
+	b.Event(event.Event{Name: "+sdown", Master: "a/b"})
+	b.Event(event.Event{Name: "only in the log", Master: "mm", LogOnly: true})
+	b.Event(event.Event{Name: "+odown", Master: "mm"})
 	var got recentEvents
 	require.NoError(t, json.Unmarshal([]byte(text(t, b.get("/api/v1/events/recent?master=mm"))), &got))
 	require.Len(t, got.Events, 2)

@@ -13,7 +13,7 @@ import (
 	"gosentinel/internal/daemon/observer"
 	"gosentinel/internal/sys/httpserve"
 	"gosentinel/internal/wire/escape"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/status"
 )
 
@@ -67,9 +67,9 @@ type told struct {
 	Epoch    uint64        `json:"epoch,omitempty"`
 }
 
-var levels = [...]string{sentinel.LevelDebug: "debug", sentinel.LevelVerbose: "verbose", sentinel.LevelNotice: "notice", sentinel.LevelWarning: "warning"}
+var levels = [...]string{event.LevelDebug: "debug", event.LevelVerbose: "verbose", event.LevelNotice: "notice", event.LevelWarning: "warning"}
 
-func (t *stream) event(e sentinel.Event) {
+func (t *stream) event(e event.Event) {
 	if e.LogOnly {
 		return
 	}

@@ -14,6 +14,7 @@ import (
 	"gosentinel/internal/daemon/observer"
 	"gosentinel/internal/sys/httpserve"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/status"
 )
 
@@ -126,7 +127,7 @@ func (s *Server) Gap() {
 }
 
 // Event sends an event to stream clients. It never waits for them.
-func (s *Server) Event(e sentinel.Event) { s.stream.event(e) }
+func (s *Server) Event(e event.Event) { s.stream.event(e) }
 
 // Report tells of a report that has changed.
 func (s *Server) Report(r *status.Report) { s.stream.put("report", r.Master, r) }

@@ -21,6 +21,7 @@ import (
 	"gosentinel/internal/daemon/history"
 	"gosentinel/internal/sys/httpserve"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/status"
 )
 
@@ -248,13 +249,13 @@ func TestReadersShare(t *testing.T) {
 	require.Len(t, list.Masters, 1)
 	require.Equal(t, "a/b", list.Masters[0].Name)
 	before := b.looks
-	b.Event(sentinel.Event{Name: "+sdown", Master: "mm"})
+	b.Event(event.Event{Name: "+sdown", Master: "mm"})
 	b.get("/master/mm")
 	require.Greater(t, b.looks, before)
 
 	// What was seen just before an event is not shown behind it.
-	b.Event(sentinel.Event{Name: "-sdown", Master: "mm"})
-	b.meet = func() { b.Event(sentinel.Event{Name: "+sdown", Master: "mm"}) }
+	b.Event(event.Event{Name: "-sdown", Master: "mm"})
+	b.meet = func() { b.Event(event.Event{Name: "+sdown", Master: "mm"}) }
 	b.get("/master/mm")
 	b.meet, before = nil, b.looks
 	b.get("/master/mm")
@@ -303,12 +304,12 @@ func TestStream(t *testing.T) {
 	}
 	in := open("")
 	follow(t, in, "vitals")
-	b.Event(sentinel.Event{Name: "+sdown", Payload: "master mm", Master: "mm", Level: sentinel.LevelWarning})
+	b.Event(event.Event{Name: "+sdown", Payload: "master mm", Master: "mm", Level: event.LevelWarning})
 	_, id, data := follow(t, in, "event")
 	require.Contains(t, data, `"name":"+sdown","payload":"master mm"`)
 	_, _, data = follow(t, in, "master")
 	require.Contains(t, data, `{"name":"mm","state":"up"`)
-	b.Event(sentinel.Event{LogOnly: true, Payload: "secret"})
+	b.Event(event.Event{LogOnly: true, Payload: "secret"})
 	b.Report(&status.Report{ID: "1"})
 	again := open(id)
 	kinds, _, _ := follow(t, again, "report")
@@ -316,7 +317,7 @@ func TestStream(t *testing.T) {
 	kinds, _, _ = follow(t, open("other-5"), "gap")
 	require.Equal(t, []string{"vitals", "gap"}, kinds)
 	for range ringSize {
-		b.Event(sentinel.Event{Name: "+x"})
+		b.Event(event.Event{Name: "+x"})
 	}
 	kinds, _, _ = follow(t, open(id), "gap")
 	require.Equal(t, []string{"vitals", "gap"}, kinds)

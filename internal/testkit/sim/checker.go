@@ -10,6 +10,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 )
 
 // checker watches the Sentinels from outside, as election.md section 10 lists
@@ -269,7 +270,7 @@ func (m *masterWatch) end(now time.Duration) {
 }
 
 // event looks at what a Sentinel tells.
-func (k *checker) event(n *Node, e sentinel.Event) {
+func (k *checker) event(n *Node, e event.Event) {
 	name := e.Master
 	if strings.HasPrefix(e.Name, "-failover-abort-") {
 		k.givesUp(n, name)
@@ -307,7 +308,7 @@ func (k *checker) event(n *Node, e sentinel.Event) {
 }
 
 // addrOf is the address of the instance that an event is about.
-func addrOf(e sentinel.Event) Addr { return parseAddr(e.Instance) }
+func addrOf(e event.Event) Addr { return parseAddr(e.Instance) }
 
 // parseAddr reads host:port.
 func parseAddr(text string) Addr {
@@ -320,14 +321,14 @@ func parseAddr(text string) Addr {
 // shard's role as a manual failover.
 //
 // Rule: CL-54.
-func (k *checker) line(n *Node, e sentinel.Event) {
+func (k *checker) line(n *Node, e event.Event) {
 	switch e.Code {
-	case sentinel.LogManualFailover, sentinel.LogDiskSwitchover, sentinel.LogFailback, sentinel.LogRoleRestore:
+	case event.LogManualFailover, event.LogDiskSwitchover, event.LogFailback, event.LogRoleRestore:
 		k.of(n, e.Master).asked = k.w.now
-	case sentinel.LogFailoverForced: // possibly in a later epoch than that of its +try-failover (E-62)
+	case event.LogFailoverForced: // possibly in a later epoch than that of its +try-failover (E-62)
 		m := k.of(n, e.Master)
 		m.epoch, m.forced = e.Epoch, true
-	case sentinel.LogMasterRecovered, sentinel.LogShardFailoverAborted:
+	case event.LogMasterRecovered, event.LogShardFailoverAborted:
 		if k.shards != nil {
 			k.shards.gaveUp = k.w.now
 		}

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"gosentinel/replication"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 )
 
 // outage is what a Sentinel makes of a master, as its core sees it at once: its
@@ -22,7 +22,7 @@ type outage struct {
 // an SDOWN, or a failover without one, notes anew what they tell now.
 //
 // Rule: B-731, ADR 0004.
-func (k *checker) outageOf(n *Node, e sentinel.Event) {
+func (k *checker) outageOf(n *Node, e event.Event) {
 	name, nw := e.Master, k.node(n)
 	switch {
 	case e.Name == "+switch-master":

@@ -6,7 +6,7 @@ import (
 
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 )
 
 // discoveryMax is how long a Sentinel that had to find its peers waits at most:
@@ -21,7 +21,7 @@ const discoveryMax = 6 * time.Second
 // more than it knows.
 //
 // Rule: E-18.
-func (k *checker) discovery(n *Node, e sentinel.Event) {
+func (k *checker) discovery(n *Node, e event.Event) {
 	name := e.Master
 	switch e.Name {
 	case "+monitor", "+reset-master":

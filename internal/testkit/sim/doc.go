@@ -9,7 +9,7 @@
 // topology and fault schedule.
 //
 // After every step, checkers compare the behaviour of the Sentinels with the invariants in docs/spec, and Violations
-// returns what they found. They identify log lines by sentinel.Event.Code, not by wording. The mutation tests in
+// returns what they found. They identify log lines by event.Event.Code, not by wording. The mutation tests in
 // tools/hunt verify that the checkers detect faults in the core.
 //
 // Package scenario drives this simulator from text files.

@@ -12,6 +12,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 )
 
 // original is a model of an original Sentinel, as far as others in its quorum
@@ -219,13 +220,13 @@ func (o *original) dirty() {
 // event tells an event about i.
 func (o *original) event(name string, i *oInst, extra string) { o.say(name, o.about(i, extra)) }
 
-func (o *original) say(name string, e sentinel.Event) {
-	e.Name, e.Level = name, sentinel.LevelWarning
+func (o *original) say(name string, e event.Event) {
+	e.Name, e.Level = name, event.LevelWarning
 	o.do(sentinel.Emit{Event: e})
 }
 
 func (o *original) sayEpoch() {
-	o.say("+new-epoch", sentinel.Event{Payload: strconv.FormatUint(o.epoch, 10), Epoch: o.epoch})
+	o.say("+new-epoch", event.Event{Payload: strconv.FormatUint(o.epoch, 10), Epoch: o.epoch})
 }
 
 func (o *original) show(m *oMaster) {
@@ -242,9 +243,9 @@ func (m *oMaster) current() Addr {
 }
 
 // about is the form of events (B-903).
-func (o *original) about(i *oInst, extra string) sentinel.Event {
+func (o *original) about(i *oInst, extra string) event.Event {
 	m := i.m
-	e := sentinel.Event{Master: m.conf.Name, Kind: "master", Instance: i.addr.String()}
+	e := event.Event{Master: m.conf.Name, Kind: "master", Instance: i.addr.String()}
 	name := e.Master
 	switch i.kind {
 	case oIsReplica:
@@ -489,7 +490,7 @@ func (o *original) voteFor(m *oMaster, epoch uint64, id string) (string, uint64)
 	if m.leaderE < epoch && o.epoch <= epoch {
 		m.leader, m.leaderE = id, epoch
 		o.dirty()
-		o.say("+vote-for-leader", sentinel.Event{Payload: id + " " + strconv.FormatUint(epoch, 10), RunID: id, Epoch: epoch})
+		o.say("+vote-for-leader", event.Event{Payload: id + " " + strconv.FormatUint(epoch, 10), RunID: id, Epoch: epoch})
 		if id != o.boot.MyID {
 			m.started = o.now.Mono + o.rng.Duration(time.Second)
 		}
@@ -508,8 +509,8 @@ func (o *original) manual(name string) resp.Value {
 		if o.best(m) == nil {
 			return resp.Err("NOGOODSLAVE No suitable replica to promote")
 		}
-		o.do(sentinel.Emit{Event: sentinel.Event{Payload: "Executing user requested FAILOVER of '" + name + "'", LogOnly: true,
-			Code: sentinel.LogManualFailover, Master: name}})
+		o.do(sentinel.Emit{Event: event.Event{Payload: "Executing user requested FAILOVER of '" + name + "'", LogOnly: true,
+			Code: event.LogManualFailover, Master: name}})
 		o.start(m)
 		m.force = true
 		return resp.OK

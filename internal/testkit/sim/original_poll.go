@@ -8,6 +8,7 @@ import (
 
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 )
 
 // Periods of the original (behaviour.md, section 2).
@@ -27,10 +28,10 @@ func (o *original) tick() {
 	t := o.now.Mono
 	if t-o.ticked > oTrigger {
 		o.tilt = t + oTilt
-		o.say("+tilt", sentinel.Event{Payload: "#tilt mode entered"})
+		o.say("+tilt", event.Event{Payload: "#tilt mode entered"})
 	} else if o.tilt != 0 && t >= o.tilt {
 		o.tilt = 0
-		o.say("-tilt", sentinel.Event{Payload: "#tilt mode exited"})
+		o.say("-tilt", event.Event{Payload: "#tilt mode exited"})
 	}
 	o.ticked = t
 	o.next = t + time.Second/time.Duration(10+o.rng.IntN(10))
@@ -63,7 +64,7 @@ func (o *original) tick() {
 }
 
 func (o *original) saySwitch(m *oMaster, to Addr) {
-	o.say("+switch-master", sentinel.Event{
+	o.say("+switch-master", event.Event{
 		Payload: fmt.Sprintf("%s %s %d %s %d", m.conf.Name, m.addr.IP, m.addr.Port, to.IP, to.Port),
 		Master:  m.conf.Name, Kind: "master", Instance: to.String(),
 	})

@@ -5,15 +5,15 @@ import "time"
 // target is what an event happens to; arg is its own business.
 type target interface{ fire(arg uint64) }
 
-// event is one thing that will happen.
-type event struct {
+// scheduled is an event that will happen.
+type scheduled struct {
 	at  time.Duration
 	num uint64 // order among those of one time
 	to  target
 	arg uint64
 }
 
-func (e *event) before(o *event) bool {
+func (e *scheduled) before(o *scheduled) bool {
 	return e.at < o.at || e.at == o.at && e.num < o.num
 }
 
@@ -35,26 +35,26 @@ func (q *queue) push(at time.Duration, to target, arg uint64) {
 	if at-q.now < nearWithin {
 		h = &q.near
 	}
-	h.push(event{at, q.num, to, arg})
+	h.push(scheduled{at, q.num, to, arg})
 }
 
 // pop removes the earliest event, if there is one that happens no later than end.
-func (q *queue) pop(end time.Duration) (event, bool) {
+func (q *queue) pop(end time.Duration) (scheduled, bool) {
 	h := &q.near
 	if len(q.near) == 0 || len(q.far) > 0 && q.far[0].before(&q.near[0]) {
 		h = &q.far
 	}
 	if len(*h) == 0 || (*h)[0].at > end {
-		return event{}, false
+		return scheduled{}, false
 	}
 	q.now = (*h)[0].at
 	return h.pop(), true
 }
 
 // heap is a binary heap, the earliest event first.
-type heap []event
+type heap []scheduled
 
-func (q *heap) push(e event) {
+func (q *heap) push(e scheduled) {
 	*q = append(*q, e)
 	h := *q
 	i := len(h) - 1
@@ -70,12 +70,12 @@ func (q *heap) push(e event) {
 }
 
 // pop removes the earliest event; the heap must not be empty.
-func (q *heap) pop() event {
+func (q *heap) pop() scheduled {
 	h := *q
 	first := h[0]
 	n := len(h) - 1
 	e := h[n]
-	h[n] = event{}
+	h[n] = scheduled{}
 	h = h[:n]
 	*q = h
 	if n == 0 {

@@ -1,6 +1,9 @@
 package sim
 
-import "gosentinel/sentinel"
+import (
+	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
+)
 
 // sparedMost is how often a master that has recovered must be spared.
 //
@@ -9,18 +12,18 @@ const sparedMost = 3
 
 // intends follows what a core sees and begins, at the moment it does: what is
 // told may wait for its disk.
-func (k *checker) intends(n *Node, e sentinel.Event) {
+func (k *checker) intends(n *Node, e event.Event) {
 	if e.Name == "" {
 		switch e.Code {
-		case sentinel.LogManualFailover, sentinel.LogDiskSwitchover, sentinel.LogFailback:
+		case event.LogManualFailover, event.LogDiskSwitchover, event.LogFailback:
 			k.node(n).byHand = e.Master
-			k.of(n, e.Master).forDisk = e.Code == sentinel.LogDiskSwitchover
-		case sentinel.LogRoleRestore:
+			k.of(n, e.Master).forDisk = e.Code == event.LogDiskSwitchover
+		case event.LogRoleRestore:
 			k.node(n).byHand, k.node(n).backTo = e.Master, e.Instance
 			k.shards.moves(n, e.Master)
-		case sentinel.LogFailoverForced:
+		case event.LogFailoverForced:
 			k.of(n, e.Master).forces = true
-		case sentinel.LogMasterRecovered:
+		case event.LogMasterRecovered:
 			k.of(n, e.Master).spared++
 		}
 		return

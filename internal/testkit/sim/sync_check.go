@@ -7,7 +7,7 @@ import (
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/status"
 )
 
@@ -137,14 +137,14 @@ func (s *syncWatch) fellBack(p *Proxy, op *operation) {
 // event notes the losses that a Sentinel accepts, and checks that it may.
 //
 // Rule: SY-11, SY-12.
-func (s *syncWatch) event(n *Node, e sentinel.Event) {
+func (s *syncWatch) event(n *Node, e event.Event) {
 	if s == nil {
 		return
 	}
 	k := &s.w.check
 	switch e.Code {
-	case sentinel.LogSyncLossAccepted, sentinel.LogFailoverForced:
-		if e.Code == sentinel.LogFailoverForced {
+	case event.LogSyncLossAccepted, event.LogFailoverForced:
+		if e.Code == event.LogFailoverForced {
 			if !s.recordOf(n).On() {
 				return
 			}
@@ -155,7 +155,7 @@ func (s *syncWatch) event(n *Node, e sentinel.Event) {
 			k.fail(n.name, "SY-12", "accepts a loss in epoch %d without FORCE", e.Epoch)
 		}
 		s.mayLose = append(s.mayLose, e.Epoch)
-	case sentinel.LogSyncColdStart:
+	case event.LogSyncColdStart:
 		s.noteColdStart(n, e.Epoch)
 	}
 }

@@ -11,12 +11,13 @@ import (
 	"gosentinel/internal/base/rng"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 )
 
 func TestQueueKeepsOrder(t *testing.T) {
 	r := rng.New(1)
 	var q queue
-	last := event{at: -1}
+	last := scheduled{at: -1}
 	push := func() { q.push(max(last.at, 0)+time.Duration(r.IntN(50))*time.Millisecond, nil, 0) }
 	for range 2000 {
 		push()
@@ -300,7 +301,7 @@ func TestDisk(t *testing.T) {
 			c.seq, c.state = 1, conf.State{CurrentEpoch: 9}
 			c.todo = []sentinel.Effect{
 				{Action: sentinel.Persist{Seq: 1}},
-				{After: 1, Action: sentinel.Emit{Event: sentinel.Event{Name: "told"}}},
+				{After: 1, Action: sentinel.Emit{Event: event.Event{Name: "told"}}},
 			}
 			n.step(sentinel.Tick{})
 			if tc.crash > 0 {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/sentinel"
+	"gosentinel/sentinel/event"
 )
 
 var pageName = regexp.MustCompile("`([^`]+)`")
@@ -34,7 +34,7 @@ func TestPagesNameTheEvents(t *testing.T) {
 		return found
 	}
 	events := make(map[string]string)
-	for name, level := range sentinel.Events() {
+	for name, level := range event.Levels() {
 		events[name] = string(".-*#"[level])
 	}
 	require.Equal(t, events, rows("docs/spec/redis/behaviour.md", "\n### 9.2 "))
