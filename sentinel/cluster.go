@@ -13,6 +13,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/hello"
 )
 
 // redisCluster is a Redis Cluster that is watched: what its nodes say of it, and the
@@ -525,9 +526,9 @@ func (c *Core) removeShard(m *master) {
 // shard for a while, so the address counts for more than the name.
 //
 // Rule: CL-9.
-func (c *Core) mentioned(h *helloMessage) *master {
-	named := c.byName[h.master]
-	of, _, isShard := strings.Cut(h.master, "/")
+func (c *Core) mentioned(h *hello.Message) *master {
+	named := c.byName[h.Master]
+	of, _, isShard := strings.Cut(h.Master, "/")
 	if !isShard {
 		return named
 	}
@@ -535,7 +536,7 @@ func (c *Core) mentioned(h *helloMessage) *master {
 	if rc == nil {
 		return named
 	}
-	at, ok := c.addressAsKnown(h.masterIP, h.masterPort)
+	at, ok := c.addressAsKnown(h.MasterIP, h.MasterPort)
 	holds := func(m *master) bool { return at.Same(m.addr) || m.findReplica(at) != nil }
 	if !ok || named != nil && holds(named) {
 		return named

@@ -11,6 +11,7 @@ import (
 	"gosentinel/internal/testkit/tier"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/hello"
 )
 
 // With half of the masters unresponsive, the work that is proportional to the cluster's size is done a bounded number
@@ -43,7 +44,7 @@ func TestOutageCostIsLinear(t *testing.T) {
 func TestMovedReplicaIsPromotedInItsNewShard(t *testing.T) {
 	r := clusterOf(t)
 	first, third := r.c.byName["drx/0"], r.c.byName["drx/10922"]
-	require.Nil(t, r.c.mentioned(&helloMessage{master: "drx/0", masterIP: "10.0.0.6", masterPort: 6379}), "a peer has seen it first")
+	require.Nil(t, r.c.mentioned(&hello.Message{Master: "drx/0", MasterIP: "10.0.0.6", MasterPort: 6379}), "a peer has seen it first")
 
 	text := strings.Replace(nodesText(2), "master - 0 0 1 connected 0-5460", "master,fail - 0 0 1 connected", 1)
 	text = strings.Replace(text, "slave "+nodeID(3)+" 0 0 3 connected", "master - 0 0 7 connected 0-5460", 1)
@@ -51,7 +52,7 @@ func TestMovedReplicaIsPromotedInItsNewShard(t *testing.T) {
 	r.hears(text + nodeID(7) + " 10.0.0.7:6379@16379 master - 0 0 8 connected 10922-16383\n")
 	require.Len(t, r.c.clusters[0].shards, 3)
 	require.Equal(t, []string{nodeID(6), nodeID(7)}, []string{first.shard.owner, third.shard.owner})
-	require.Equal(t, first, r.c.mentioned(&helloMessage{master: "drx/0", masterIP: "10.0.0.6", masterPort: 6379}))
+	require.Equal(t, first, r.c.mentioned(&hello.Message{Master: "drx/0", MasterIP: "10.0.0.6", MasterPort: 6379}))
 }
 
 // A replica that has missed the end of a migration would claim the slot back.

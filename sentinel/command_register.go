@@ -10,6 +10,7 @@ import (
 	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/hello"
 	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
 )
@@ -31,7 +32,7 @@ func (c *Core) registerCommand(in Request) {
 	if m == nil {
 		return
 	}
-	port, validPort := cleanPort(string(in.Args[4]))
+	port, validPort := hello.ParsePort(string(in.Args[4]))
 	addr, validHost := c.address(string(in.Args[3]), port)
 	runID := string(in.Args[5])
 	conditions, validConditions := parseConditions(in.Args[6:])

@@ -9,6 +9,7 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/deadlines"
+	"gosentinel/sentinel/internal/hello"
 	"gosentinel/sentinel/internal/periods"
 	"gosentinel/sentinel/status"
 )
@@ -39,7 +40,7 @@ type Core struct {
 	movedAt           time.Duration   // when that changed; never
 	ownIPs            map[string]bool // that our connections have had
 	clone             clone
-	auth              helloAuth
+	stamps            hello.Stamps
 	peerUser          string
 	peerPass          conf.Secret
 	params            periods.Periods

@@ -13,6 +13,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/hello"
 	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
 )
@@ -242,13 +243,13 @@ func (c *Core) askPeerAboutFailback(p *peer) {
 func (c *Core) failbackReply(p *peer, v resp.Value) {
 	m, fields := p.of, reply.FieldsOf(v.Unfold())
 	hold := failback.ParseHold(cmp.Or(fields[failbackHoldWordField], fields[failbackHoldField]))
-	epoch, _ := cleanEpoch(fields["config-epoch"])
+	epoch, _ := hello.ParseEpoch(fields["config-epoch"])
 	if p.mute() || epoch != m.configEpoch || hold.Epoch > uint64(epoch) || m.failover.state != stateNone {
 		return
 	}
 	p.failbackReportedAt, p.failbackTarget = c.now.Mono, strings.Clone(fields[failbackTargetField])
 	m.failback.attempts = max(m.failback.attempts, int(min(fields.Number(failbackAttemptsField), failback.MaxAttempts)))
-	if led, _ := cleanEpoch(fields[failbackEpochField]); led == epoch && m.failback.epoch != epoch {
+	if led, _ := hello.ParseEpoch(fields[failbackEpochField]); led == epoch && m.failback.epoch != epoch {
 		m.failback.epoch = epoch
 		m.switches = slices.DeleteFunc(m.switches, func(at time.Duration) bool { return at == m.switched.at })
 	}

@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/hello"
 )
 
 // This file collects the facts of a bestcopy.Seed. They show whether a configuration file from before
@@ -58,22 +59,22 @@ func (c *Core) seedFacts(m *master) *bestcopy.Seed {
 
 // hearSeedClaim notes a hello on a seed's channel that announces the master of another group: one with
 // another name, or one that has never failed over and so cannot have replaced the seed.
-func (c *Core) hearSeedClaim(h *helloMessage, from *instance) {
+func (c *Core) hearSeedClaim(h *hello.Message, from *instance) {
 	if from == nil || from.kind != kindMaster || !from.of.isSeed() {
 		return
 	}
 	m := from.of
-	if h.master == m.name && h.masterConfig > 0 {
+	if h.Master == m.name && h.ConfigEpoch > 0 {
 		return // a newer configuration of this group
 	}
-	if announced, known := c.addressAsKnown(h.masterIP, h.masterPort); known && announced.Same(m.addr) {
+	if announced, known := c.addressAsKnown(h.MasterIP, h.MasterPort); known && announced.Same(m.addr) {
 		return
 	}
 	claims := &m.seed.claims
-	if claims[0].by != h.runID {
+	if claims[0].by != h.RunID {
 		claims[1] = claims[0]
 	}
-	claims[0] = strangerClaim{h.runID, c.now.Mono}
+	claims[0] = strangerClaim{h.RunID, c.now.Mono}
 }
 
 // considerSeed runs after each INFO of m, which is every second while m is a replica.

@@ -12,6 +12,7 @@ import (
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/internal/hello"
 )
 
 // This file reports a promotion or a restart that may have lost more than the usual replication lag.
@@ -137,7 +138,7 @@ func (c *Core) newTakeover(m *master) lostwrites.Takeover {
 		first = m.copies.first // clients may have written since it restarted
 	}
 	hellos := lostwrites.Hellos{Period: c.params.PublishPeriod, Sentinels: m.voters(), Reaching: m.voters()}
-	for _, command := range c.helloCommands("PUBLISH", c.helloPayload(m, m.link.cmd.local), clockReading{}) {
+	for _, command := range c.helloCommands("PUBLISH", c.helloPayload(m, m.link.cmd.local), hello.Clock{}) {
 		hellos.Bytes += int64(len(resp.AppendCommand(nil, command...)))
 	}
 	hellos.Bytes += hellos.Bytes / 4 // a peer's address may be longer, and the master adds its own pings

@@ -11,6 +11,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/hello"
 	"gosentinel/sentinel/internal/scripts"
 )
 
@@ -220,9 +221,9 @@ func TestLongHellosAreDropped(t *testing.T) {
 		return "10.0.0.3,26379," + peerID(0) + "," + strings.Repeat("0", n) + ",mm,10.0.0.1,6379,0"
 	}
 	over := len(zeros(0))
-	require.Empty(t, r.hear(zeros(maxHello-over+1)))
+	require.Empty(t, r.hear(zeros(hello.MaxBytes-over+1)))
 	require.Empty(t, r.c.byName["mm"].peers)
-	require.Len(t, r.hear(zeros(maxHello-over)), 1)
+	require.Len(t, r.hear(zeros(hello.MaxBytes-over)), 1)
 }
 
 // resolves are the lookups begun.

@@ -7,6 +7,7 @@ import (
 	"gosentinel/internal/rules/health"
 	"gosentinel/internal/rules/membership"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/hello"
 )
 
 // An import or a restore makes the master a replica of another server during maintenance. A Sentinel
@@ -44,14 +45,14 @@ func (m *master) mayFollowItsSupervisor() bool {
 }
 
 // isImportedHello reports whether a hello may come from a source's Sentinel that uses the same master name.
-func (c *Core) isImportedHello(m *master, h *helloMessage, from *instance) bool {
+func (c *Core) isImportedHello(m *master, h *hello.Message, from *instance) bool {
 	switch {
-	case from == nil, m.ofCluster(), m.findPeer(h.runID) != nil:
+	case from == nil, m.ofCluster(), m.findPeer(h.RunID) != nil:
 		return false
 	case !c.inMaintenance(m) && !c.isImporting(m): // a hello can arrive before the INFO that shows an import
 		return false
 	}
-	announced, known := c.addressAsKnown(h.masterIP, h.masterPort)
+	announced, known := c.addressAsKnown(h.MasterIP, h.MasterPort)
 	return !known || m.instanceAt(announced) == nil
 }
 

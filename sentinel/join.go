@@ -7,6 +7,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/hello"
 	"gosentinel/sentinel/internal/scripts"
 )
 
@@ -38,11 +39,11 @@ func (c *Core) expectsSupervisors(m *master) bool {
 
 // learnMaster replaces the configured address with the first one that a peer announces. It
 // publishes the usual events, because clients and proxies may have been given the old address.
-func (c *Core) learnMaster(m *master, p *peer, addr replication.Addr, h helloMessage) {
-	c.newConfiguration(m, h.masterConfig)
+func (c *Core) learnMaster(m *master, p *peer, addr replication.Addr, h hello.Message) {
+	c.newConfiguration(m, h.ConfigEpoch)
 	m.addrIsSeed = true // until the switch, so that its events are neither reported nor notified
 	c.event(event.ConfigUpdateFrom, &p.instance, "")
-	c.saySwitchHeard(m, endpointText{h.masterIP, h.masterPort})
+	c.saySwitchHeard(m, endpointText{h.MasterIP, h.MasterPort})
 	c.switchMaster(m, addr, p.runID)
 	m.switched.wall = 0
 	m.switches = nil

@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/rules/health"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/hello"
 	"gosentinel/sentinel/internal/ratelimit"
 	"gosentinel/sentinel/status"
 )
@@ -75,7 +76,7 @@ type master struct {
 	maintained    time.Duration   // end of maintenance mode, which suspends automatic failover (G-80); 0 = off
 	switches      []time.Duration // when it was last switched, the oldest first (G-83)
 	turnedAway    []turnedAway    // hellos that cause findings
-	otherClock    clockReading    // of a Sentinel that is behind and whose hellos are dropped (G-97)
+	otherClock    hello.Clock     // of a Sentinel that is behind and whose hellos are dropped (G-97)
 
 	conditions []serverCondition // reported by supervisors (M-26)
 	journals   []serverJournal

@@ -12,6 +12,7 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/hello"
 )
 
 // addMaster starts to watch a master, which may stand for a shard of a cluster. Its votes begin at the current epoch, so
@@ -267,7 +268,7 @@ func (c *Core) listAfterOperatorsHello(in Request) {
 	if strings.HasPrefix(in.Client, "sentinel-") {
 		return
 	}
-	_, name := helloNames(in.Args[2])
+	_, name := hello.Names(in.Args[2])
 	if m := c.byName[string(name)]; m != nil {
 		m.unlistedUntil = 0
 	}

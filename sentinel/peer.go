@@ -9,6 +9,7 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/hello"
 )
 
 // introduce finds the peer that sent h, or makes it known; nil if it cannot be.
@@ -17,9 +18,9 @@ import (
 // masters it says nothing.
 //
 // Rule: B-430, E-6.
-func (c *Core) introduce(m *master, h helloMessage, from *instance) *peer {
-	at, ok := c.addressAsKnown(h.ip, h.port)
-	p := m.findPeer(h.runID)
+func (c *Core) introduce(m *master, h hello.Message, from *instance) *peer {
+	at, ok := c.addressAsKnown(h.IP, h.Port)
+	p := m.findPeer(h.RunID)
 	switch {
 	// A hello of a known peer is good for the rest of what it says.
 	case !ok:
@@ -39,7 +40,7 @@ func (c *Core) introduce(m *master, h helloMessage, from *instance) *peer {
 // is refused is looked up or remembered.
 //
 // Rule: B-430, E-6.
-func (c *Core) admit(m *master, h helloMessage, at replication.Addr, from *instance) *peer {
+func (c *Core) admit(m *master, h hello.Message, at replication.Addr, from *instance) *peer {
 	var there *peer
 	for _, other := range m.peers {
 		if other.addr.Same(at) {
@@ -65,7 +66,7 @@ func (c *Core) admit(m *master, h helloMessage, at replication.Addr, from *insta
 		c.dropHello(&h, from, "new Sentinels are appearing too quickly")
 		return nil
 	}
-	addr, ok := c.address(h.ip, h.port)
+	addr, ok := c.address(h.IP, h.Port)
 	if !ok {
 		return nil
 	}
@@ -81,7 +82,7 @@ func (c *Core) admit(m *master, h helloMessage, at replication.Addr, from *insta
 		c.logLine(event.LevelNotice, there.describe(c)+" removed: it never replied, and the limit of known Sentinels has been reached")
 		c.removePeer(there)
 	}
-	p := c.newPeer(m, addr, h.runID)
+	p := c.newPeer(m, addr, h.RunID)
 	p.vouched = p.vouched || vouched
 	c.event(event.Sentinel, &p.instance, "")
 	c.tellMaintenance(p)
@@ -129,10 +130,10 @@ type claimed struct {
 // an event and a write.
 //
 // Rule: B-430, E-6, W-28.
-func (c *Core) hearMove(m *master, p *peer, h helloMessage, at replication.Addr, from *instance) {
+func (c *Core) hearMove(m *master, p *peer, h hello.Message, at replication.Addr, from *instance) {
 	// Noted even where the move is refused: it may turn out to be the only claim for long enough.
-	if p.claim.host != h.ip || p.claim.port != h.port {
-		p.claim = claimed{h.ip, h.port, c.now.Mono}
+	if p.claim.host != h.IP || p.claim.port != h.Port {
+		p.claim = claimed{h.IP, h.Port, c.now.Mono}
 	}
 	way := &p.link.moves[0]
 	if from == nil {
@@ -147,13 +148,13 @@ func (c *Core) hearMove(m *master, p *peer, h helloMessage, at replication.Addr,
 	} else if !way.Take(c.now.Mono, time.Second, moveBurst) {
 		return
 	}
-	addr, ok := c.address(h.ip, h.port)
+	addr, ok := c.address(h.IP, h.Port)
 	if !ok || addr.IP == "" && p.proven() {
 		return // whoever answers is not left for a name that may not resolve: the next hello moves it
 	}
 	p.claim = claimed{}
-	e := c.about(&m.instance, fmt.Sprintf(" ip %s port %d for %s", h.ip, h.port, h.runID))
-	e.RunID = h.runID
+	e := c.about(&m.instance, fmt.Sprintf(" ip %s port %d for %s", h.IP, h.Port, h.RunID))
+	e.RunID = h.RunID
 	c.say(event.SentinelAddressSwitch, e, m)
 	c.movePeer(m, p, addr)
 }

@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/hello"
 )
 
 // A peer entry with this Sentinel's own address raises the majority but can never vote.
@@ -87,7 +88,7 @@ func (c *Core) hasListened(m *master, d time.Duration) bool {
 //
 // Rule: B-436.
 func (c *Core) helloReply(in Request) resp.Value {
-	if id, _ := helloNames(in.Args[2]); string(id) == c.myID && in.Client == c.clientName("-cmd") {
+	if id, _ := hello.Names(in.Args[2]); string(id) == c.myID && in.Client == c.clientName("-cmd") {
 		return resp.Status(c.myID)
 	}
 	return resp.Int(1)

@@ -9,6 +9,7 @@ import (
 	"gosentinel/internal/wire/reply"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/hello"
 )
 
 // Each Sentinel discovers replicas on its own, so a leader may not know the server that has the
@@ -101,7 +102,7 @@ func (c *Core) serversReply(p *peer, v resp.Value, sent pending) {
 }
 
 func (c *Core) learnFromPeer(m *master, row reply.Fields) {
-	port, validPort := cleanPort(row["port"])
+	port, validPort := hello.ParsePort(row["port"])
 	addr, validHost := c.addressAsKnown(row["ip"], port)
 	if validPort && validHost && !addr.Same(m.addr) && !m.isForgotten(addr) {
 		// The clone keeps the replica from holding the whole reply in memory.

@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/hello"
 )
 
 // An address changes hands: where a replica of ours was, the master of another group
@@ -92,18 +93,18 @@ func (r *replica) sharesGroupData() bool {
 // know, names that one as a master, or the one that it follows.
 //
 // Rule: G-65.
-func (c *Core) hearClaim(h *helloMessage, from *instance) {
-	if from == nil || from.replica == nil || c.peerLink[h.runID] != nil {
+func (c *Core) hearClaim(h *hello.Message, from *instance) {
+	if from == nil || from.replica == nil || c.peerLink[h.RunID] != nil {
 		return
 	}
 	r := from.replica
-	at, ok := c.addressAsKnown(h.masterIP, h.masterPort)
+	at, ok := c.addressAsKnown(h.MasterIP, h.MasterPort)
 	if !ok || at.Same(r.of.addr) || !at.Same(r.addr) && !r.followsAddr(at) {
 		return
 	}
 	claims := r.identity.claims
 	for k := range claims {
-		if claims[k].by == h.runID {
+		if claims[k].by == h.RunID {
 			claims[k].at = c.now.Mono
 			c.judgeClaims(r)
 			return
@@ -113,7 +114,7 @@ func (c *Core) hearClaim(h *helloMessage, from *instance) {
 		copy(claims, claims[1:])
 		claims = claims[:claimsKept-1]
 	}
-	r.identity.claims = append(claims, strangerClaim{h.runID, c.now.Mono})
+	r.identity.claims = append(claims, strangerClaim{h.RunID, c.now.Mono})
 	c.judgeClaims(r)
 }
 
@@ -172,15 +173,15 @@ func (c *Core) disowns(r *replica) bool {
 // configuration and comes back with it.
 //
 // Rule: G-63.
-func (c *Core) isStranger(m *master, h *helloMessage, from *instance) bool {
+func (c *Core) isStranger(m *master, h *hello.Message, from *instance) bool {
 	// What is heard on the master's own channel, or is told to us, is said to those who watch it.
-	if !m.options.GuardForeign || from == nil || from.kind != kindReplica || m.findPeer(h.runID) != nil {
+	if !m.options.GuardForeign || from == nil || from.kind != kindReplica || m.findPeer(h.RunID) != nil {
 		return false
 	}
-	if at, ok := c.addressAsKnown(h.masterIP, h.masterPort); ok && (at.Same(m.addr) || at.Same(m.current())) {
+	if at, ok := c.addressAsKnown(h.MasterIP, h.MasterPort); ok && (at.Same(m.addr) || at.Same(m.current())) {
 		return false
 	}
-	at, _ := c.addressAsKnown(h.ip, h.port)
+	at, _ := c.addressAsKnown(h.IP, h.Port)
 	for _, p := range m.peers {
 		if p.addr.Same(at) {
 			return false

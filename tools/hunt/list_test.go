@@ -169,7 +169,7 @@ var defects = []defect{
 		{"internal/rules/bestcopy/table.go", "r.Candidate.Evidence != replication.HasData", "false"},
 	}},
 	{name: "a configuration that is newer than the current epoch", test: "TestConfigurationByHello", edits: []edit{
-		{"sentinel/peer_hello.go", "c.adoptEpoch(h.masterConfig, m)", "_ = 0"},
+		{"sentinel/peer_hello.go", "c.adoptEpoch(h.ConfigEpoch, m)", "_ = 0"},
 	}},
 	{name: "votes that come too late", test: "TestVotesThatComeTooLate", edits: []edit{
 		{"sentinel/elect.go", " && (!over || !f.kind.hasTimeLimit()) {", " {"},
@@ -321,7 +321,7 @@ var defects = []defect{
 		{"sentinel/elect_hold.go", "if limit.Most == 0 || len(m.switches) < limit.Most {", "if true {"},
 	}},
 	{name: "a signature is not looked at", ci: true, transcript: "forged-hello.txt", shows: `10\.0\.5\.5:6379 \+\S+ < s`, edits: []edit{
-		{"sentinel/hello_signed.go", "	if !good {", "	if false {"},
+		{"sentinel/hello_signed.go", "	if signed.SignedWith(c.helloSecrets()) == nil {", "	if false {"},
 	}},
 	{name: "who is never to be promoted is the last choice", transcript: "candidates.txt", shows: `10.0.0.2:6379: (eligible|would be promoted)`, edits: []edit{
 		{"sentinel/copy_table.go", "case c.candidacy(r) == notPreferred:", "case false:"},
