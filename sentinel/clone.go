@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/problems"
 )
 
 // clone is what is known of another process that announces our run id, as it
@@ -35,7 +36,7 @@ func (c *Core) hearOwn(payload []byte) {
 	if !k.lasts {
 		k.lasts, k.since = true, c.now.Mono
 	}
-	if k.toldAt != never && c.now.Mono-k.toldAt < complaintEvery {
+	if k.toldAt != never && c.now.Mono-k.toldAt < problems.RepeatAfter {
 		return
 	}
 	k.toldAt = c.now.Mono

@@ -14,6 +14,7 @@ import (
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/hello"
+	"gosentinel/sentinel/internal/problems"
 )
 
 // redisCluster is a Redis Cluster that is watched: what its nodes say of it, and the
@@ -41,7 +42,7 @@ type redisCluster struct {
 	// openChangedAt is when a node last reported other open slots than before.
 	openChangedAt time.Duration
 	members       map[nodeAddr]*member
-	complaints    complaints // about what nodes say of it
+	complaints    problems.Set // about what nodes say of it
 	sweep         sweeper
 	noAnswer      string // why no seed has told of it; "" = somebody has
 
@@ -301,7 +302,7 @@ func (c *Core) recordUnusableTopology(rc *redisCluster, at replication.Addr, why
 	if rc.view == nil {
 		rc.noAnswer = who + ": " + why
 	}
-	if rc.complaints.begin(c.now.Mono, topicCluster, who+why) {
+	if rc.complaints.Begin(c.now.Mono, problems.Cluster, who+why) {
 		c.logLine(event.LevelWarning, "Cluster '"+rc.name+"': cannot use the topology from "+who+": "+why)
 	}
 }
@@ -440,7 +441,7 @@ func (c *Core) hearNodes(rc *redisCluster, i *instance, v resp.Value) {
 	why := ""
 	switch {
 	case v.Kind == resp.Error:
-		why = plain(v.Str)
+		why = problems.Printable(v.Str)
 	case err != nil:
 		why = err.Error()
 	case !rc.told.Belongs(nodes):

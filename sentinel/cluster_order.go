@@ -10,6 +10,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/problems"
 	"gosentinel/sentinel/internal/refusal"
 )
 
@@ -307,7 +308,7 @@ func (c *Core) raisedEpoch(rc *redisCluster, v resp.Value) {
 	word, number, _ := strings.Cut(v.Str, " ")
 	epoch, err := strconv.ParseUint(number, 10, 64)
 	if err != nil || word != "BUMPED" && word != "STILL" {
-		c.logLine(event.LevelWarning, "Cluster '"+rc.name+"': CLUSTER BUMPEPOCH was refused: "+plain(v.Str))
+		c.logLine(event.LevelWarning, "Cluster '"+rc.name+"': CLUSTER BUMPEPOCH was refused: "+problems.Printable(v.Str))
 		return
 	}
 	rc.raising.epoch = max(rc.raising.epoch, epoch)

@@ -11,6 +11,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/problems"
 )
 
 // What keeps a cluster well, where operators have asked for it: masters go back to where
@@ -273,7 +274,7 @@ func (c *Core) forgotten(i *instance, v resp.Value) {
 	}
 	delete(f.awaits, i)
 	if v.Kind == resp.Error && !strings.Contains(v.Str, "Unknown node") {
-		f.failed, f.because = append(f.failed, c.replicaName(i.addr)), ": "+plain(v.Str)
+		f.failed, f.because = append(f.failed, c.replicaName(i.addr)), ": "+problems.Printable(v.Str)
 	}
 	c.touch(f)
 }

@@ -12,7 +12,7 @@ func (c *Core) onlyVotes(m *master) bool { return c.respondsUnfit(m) || c.respon
 func (c *Core) respondsWithDiskError(m *master) bool {
 	// The error outlasts a second failure. A running server repeats it for the PING of every second.
 	isRecent := c.now.Mono-m.link.errorReplyAt <= 2*c.params.PingPeriod
-	return m.sdown && m.link.rejectsWrites() && m.connected() && isRecent
+	return m.sdown && m.link.failure.RejectsWrites() && m.connected() && isRecent
 }
 
 // respondsUnfit reports whether m is SDOWN for its data alone. The unfit mark outlasts a second failure.

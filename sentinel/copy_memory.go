@@ -234,8 +234,8 @@ func (c *Core) observeCopy(i *instance) {
 // observeMaster records the replication ID and state of a loaded master.
 func (c *Core) observeMaster(m *master) {
 	memory, in, p := &m.copies, &m.info, &m.process
-	if m.link.rejectsWrites() && m.link.failure.offset == 0 {
-		m.link.failure.offset = in.MasterOffset
+	if m.link.failure.RejectsWrites() && m.link.failure.Offset == 0 {
+		m.link.failure.Offset = in.MasterOffset
 	}
 	origin := bestcopy.Promotion
 	switch {

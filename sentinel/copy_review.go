@@ -171,8 +171,8 @@ func (c *Core) waitText(d *decision) string {
 			args = append(args, "--force")
 		}
 		return d.Reason + ". " + stepForAwaitedMaster(d) + ", or accept the loss of its newer writes with " + advice.Gosentinel(args...)
-	case d.waitsUntilDeadline() && d.m.link.failure.fault.IsErrorReply():
-		return d.Reason + ", which is promoted in " + status.Lasting(d.Deadline-c.now.Mono) + " unless you correct the master's error (" + d.m.link.failure.text + ")"
+	case d.waitsUntilDeadline() && d.m.link.failure.Fault.IsErrorReply():
+		return d.Reason + ", which is promoted in " + status.Lasting(d.Deadline-c.now.Mono) + " unless you correct the master's error (" + d.m.link.failure.Text + ")"
 	case d.waitsUntilDeadline():
 		return d.Reason + ", which is promoted in " + status.Lasting(d.Deadline-c.now.Mono)
 	}
@@ -183,10 +183,10 @@ func stepForAwaitedMaster(d *decision) string {
 	switch {
 	case !d.MasterReplies:
 		return "Start the master"
-	case d.m.link.failure.text == "":
+	case d.m.link.failure.Text == "":
 		return "Wait until it has loaded its data"
 	}
-	return "Correct its error (" + d.m.link.failure.text + ")"
+	return "Correct its error (" + d.m.link.failure.Text + ")"
 }
 
 // unfitTime is when m counts as down although it responds, or farAway.

@@ -7,6 +7,7 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/problems"
 	"gosentinel/sentinel/status"
 )
 
@@ -42,7 +43,7 @@ func (c *Core) applyDeclared(m *master) {
 func (c *Core) resolveDeclared(m *master, e conf.Endpoint) (replication.Addr, bool) {
 	addr, usable := c.address(e.Host, e.Port)
 	if !usable {
-		c.complain(m.link, topicDeclared, e.Host, "declares the host name %s, which has no effect without resolve-hostnames yes", e.Host)
+		c.complain(m.link, problems.Declared, e.Host, "declares the host name %s, which has no effect without resolve-hostnames yes", e.Host)
 	}
 	return addr, usable
 }

@@ -3,6 +3,7 @@ package sentinel
 import (
 	"strings"
 
+	"gosentinel/sentinel/internal/connerr"
 	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
 )
@@ -12,10 +13,10 @@ func (c *Core) connectionError(i *instance) *status.ConnectionError {
 	l := i.link
 	f := l.failure
 	if i.addr.IP == "" && i.boundName != nil && i.boundName.failed {
-		f = linkFailure{fault: status.FaultDNS, text: "its host name does not resolve", first: c.now.Mono, last: c.now.Mono}
+		f = connerr.Unresolved(c.now.Mono)
 	}
-	confirmed := l.neverReplied() || i.sdown || f.persists()
-	if f.fault == "" || !confirmed {
+	confirmed := l.neverReplied() || i.sdown || f.Persists()
+	if f.Fault == "" || !confirmed {
 		return nil
 	}
 	role := "replica"
@@ -26,34 +27,9 @@ func (c *Core) connectionError(i *instance) *status.ConnectionError {
 		role = "master"
 	}
 	return &status.ConnectionError{
-		Address: c.replicaName(i.addr), Role: role, Fault: f.fault, Text: f.text, Advice: adviceFor(f.fault, i.kind == kindPeer),
-		ForMS: ms(c.now.Mono - f.first), NeverReplied: l.neverReplied(),
+		Address: c.replicaName(i.addr), Role: role, Fault: f.Fault, Text: f.Text, Advice: connerr.Advice(f.Fault, i.kind == kindPeer),
+		ForMS: ms(c.now.Mono - f.Since), NeverReplied: l.neverReplied(),
 	}
-}
-
-func adviceFor(fault status.ConnectionFault, isPeer bool) string {
-	switch fault {
-	case status.FaultDNS:
-		return "check the host name and the DNS resolver of the Sentinel's host"
-	case status.FaultRefused:
-		return "check that it is running, that the port is correct, and that its bind setting includes this address"
-	case status.FaultNetwork:
-		return "check the address, the route to its host and the firewall"
-	case status.FaultLocal:
-		return "check the Sentinel's file descriptor limit, memory and bind-source-addr"
-	case status.FaultTLS:
-		return "compare the Sentinel's tls-replication setting and CA certificates with that port"
-	case status.FaultClosed:
-		return "check that the port belongs to this server, and read its log"
-	case status.FaultProtected:
-		return "give it a password, because protected mode accepts only loopback clients without one"
-	case status.FaultAuth:
-		if isPeer {
-			return "set sentinel-user and sentinel-pass to a login that it accepts"
-		}
-		return "set auth-user and auth-pass to a login that it accepts"
-	}
-	return "correct the cause of that error on the server"
 }
 
 // connectionErrors lists those of the master, the replicas and the peers, in that order.

@@ -9,6 +9,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/internal/connerr"
 	"gosentinel/sentinel/status"
 )
 
@@ -136,7 +137,7 @@ func TestOnlyPersistentErrorsOfAWorkingMasterAreReported(t *testing.T) {
 	w.endConnection(6379, LinkDown{Reason: "Server closed the connection"})
 	w.endConnection(6379, portClosed)
 	require.Empty(t, w.explanation().ConnectionErrors, "a valid reply came between the two errors")
-	w.pass(failurePersistsAfter)
+	w.pass(connerr.PersistsAfter)
 	w.endConnection(6379, portClosed)
 	require.Equal(t, "cannot connect to master 10.0.0.1:6379: Connection refused", w.explanation().Sentence)
 	reconnect()

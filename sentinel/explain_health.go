@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/connerr"
+	"gosentinel/sentinel/internal/problems"
 	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
 )
@@ -12,8 +14,7 @@ import (
 // up for failure detection. Its last INFO may predate the restart, so a LOADING reply
 // to PING counts too.
 func (m *master) loading() bool {
-	x := m.link.complaints.find(topicState, "LOADING")
-	return !m.sdown && (m.info.Loading || x != nil && x.lasts)
+	return !m.sdown && (m.info.Loading || m.link.complaints.IsActive(problems.State, "LOADING"))
 }
 
 // rejectsWrites reports whether the master replies NOREPLICAS to writes. INFO does not
@@ -52,9 +53,8 @@ func (m *master) impairment() refusal.Reason {
 
 // tlsFailure is the TLS error that ends the connections to i, or "".
 func (i *instance) tlsFailure() string {
-	x := i.link.complaints.find(topicConnect, tlsWord)
-	if x != nil && x.lasts && i.link.failure.fault == status.FaultTLS {
-		return i.link.failure.text
+	if i.link.complaints.IsActive(problems.Connect, connerr.TLSWord) && i.link.failure.Fault == status.FaultTLS {
+		return i.link.failure.Text
 	}
 	return ""
 }

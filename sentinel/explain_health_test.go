@@ -8,6 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/connerr"
+	"gosentinel/sentinel/internal/problems"
 	"gosentinel/sentinel/status"
 )
 
@@ -23,11 +25,11 @@ func TestImpairedMasterIsNotReady(t *testing.T) {
 		return d
 	}
 
-	m.link.complaints.begin(r.c.now.Mono, topicState, "LOADING")
+	m.link.complaints.Begin(r.c.now.Mono, problems.State, "LOADING")
 	require.Equal(t, status.VerdictNotReady, detail().Verdict)
 	require.Equal(t, "the master is loading its data set and rejects commands (LOADING)", detail().Why)
 	require.Equal(t, []string{"master-loading: " + detail().Why}, detail().Findings, "the replicas are not blamed")
-	m.link.complaints.end(r.c.now.Mono, topicState, "LOADING")
+	m.link.complaints.End(r.c.now.Mono, problems.State, "LOADING")
 
 	m.info.MinReplicas = true
 	require.Contains(t, detail().Why, "NOREPLICAS")
@@ -52,9 +54,9 @@ func TestTLSFailureIsNamedWhileItLasts(t *testing.T) {
 	require.Contains(t, fail("TLS handshake: bad"), "cannot connect to master 10.0.0.1:6379: TLS handshake: bad")
 	require.NotContains(t, fail("Connection refused"), "TLS")
 
-	long := "TLS handshake: " + strings.Repeat("x", maxWords) + "; renew it"
+	long := "TLS handshake: " + strings.Repeat("x", problems.MaxText) + "; renew it"
 	require.Contains(t, fail(long), long)
-	require.NotContains(t, fail(handshakeTimeout), "cannot connect", "a hung server has no connection error")
-	fail("Connection reset by peer" + inHandshake)
-	require.Equal(t, status.FaultClosed, w.c.byName["mm"].link.failure.fault)
+	require.NotContains(t, fail(connerr.HandshakeTimeout), "cannot connect", "a hung server has no connection error")
+	fail("Connection reset by peer" + connerr.InHandshake)
+	require.Equal(t, status.FaultClosed, w.c.byName["mm"].link.failure.Fault)
 }

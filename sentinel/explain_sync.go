@@ -10,6 +10,7 @@ import (
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/internal/problems"
 	"gosentinel/sentinel/status"
 )
 
@@ -163,8 +164,8 @@ func (c *Core) findSync(m *master, add addFinding) {
 			add(diagnose.CodeSyncSettings, &p.instance, "sync-replicas is %d on this peer and %d on this Sentinel, and %d is in force", k, s.Setting, s.Replicas).Advise("%s", advice.Sentences("Set the same value on all Sentinels", c.advised(m).HowToChange()))
 		}
 	}
-	// The complaint is logged again every complaintEvery for as long as the proxy requests leases.
-	if x := m.link.complaints.find(topicOldProxy, m.name); x != nil && c.now.Mono < x.told+complaintEvery+findEvery {
+	// The complaint is logged again every problems.RepeatAfter for as long as the proxy requests leases.
+	if m.link.complaints.LoggedWithin(c.now.Mono, problems.RepeatAfter+findEvery, problems.OldProxy, m.name) {
 		add(diagnose.CodeSyncOldProxy, &m.instance, "a proxy of a version without synchronous mode was refused a write lease, so its clients cannot write").Advise("Upgrade the proxy")
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/problems"
 )
 
 // hearDispute notes a peer that announces another address with our config
@@ -18,7 +19,7 @@ func (c *Core) hearDispute(m *master, p *peer) {
 	}
 	if m.configEpoch == 0 {
 		// Configured differently by hand: nobody can know who is right.
-		c.complain(p.link, topicAddress, m.name, "announces %s as the master, but this Sentinel has a different address and both have config epoch 0. Correct the sentinel monitor line on one of them",
+		c.complain(p.link, problems.Address, m.name, "announces %s as the master, but this Sentinel has a different address and both have config epoch 0. Correct the sentinel monitor line on one of them",
 			replication.Join(p.said.addr.Shown(c.announceHostnames), p.said.addr.Port))
 		return
 	}

@@ -9,6 +9,7 @@ import (
 	"gosentinel/internal/base/plural"
 	"gosentinel/internal/rules/advice"
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/internal/problems"
 )
 
 // A group may have hundreds of standalone proxies, one on each application host. One that cannot log
@@ -66,7 +67,7 @@ func (c *Core) noteProxyPoll(m *master, holder string) {
 }
 
 func (c *Core) noteProxyRefusal(m *master, holder, host, cause string) {
-	r := refusingProxy{plain(host), plain(cause), c.now.Mono}
+	r := refusingProxy{problems.Printable(host), problems.Printable(cause), c.now.Mono}
 	remember(&m.fleet.refusing, holder, r, func(old refusingProxy) bool { return !c.isCurrent(old) })
 }
 
@@ -77,7 +78,7 @@ func (c *Core) noteProxyRejected(in ProxyRejected) {
 	if m == nil {
 		return
 	}
-	remember(&m.fleet.rejected, plain(in.Host), c.now.Mono, func(at time.Duration) bool { return c.now.Mono >= at+rejectionAge })
+	remember(&m.fleet.rejected, problems.Printable(in.Host), c.now.Mono, func(at time.Duration) bool { return c.now.Mono >= at+rejectionAge })
 }
 
 // proxyRefusal returns what a proxy has recently reported as the reason why it refuses all commands.

@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/problems"
 )
 
 // infoPoll says whether an instance is queried for INFO outside its period. Only this file writes its
@@ -116,7 +117,7 @@ func (c *Core) usualInfoPeriod(i *instance) time.Duration {
 		case m.lagging || m.copies.lossAt != 0 || m.copies.history.Pending > 0:
 			return min(p.InfoPeriod, fastInfo)
 		// Only its offset shows whether it has accepted writes since its replicas lost their links (D-8).
-		case m.link.rejectsWrites() && m.link.failure.offset == 0:
+		case m.link.failure.RejectsWrites() && m.link.failure.Offset == 0:
 			return min(p.InfoPeriod, fastInfo)
 		}
 		return p.InfoPeriod
@@ -314,15 +315,15 @@ func (c *Core) learn(i *instance) {
 // Rule: B-931.
 func (c *Core) hearKind(i *instance) {
 	if i.role != replication.Unknown {
-		c.appease(i.link, topicKind, "", "reports a role in INFO again")
+		c.appease(i.link, problems.NotRedis, "", "reports a role in INFO again")
 		return
 	}
 	mode := "no redis_mode"
 	if _, rest, ok := strings.Cut("\n"+i.infoText, "\nredis_mode:"); ok {
 		mode, _, _ = strings.Cut(rest, "\n")
-		mode = "redis_mode:" + plain(strings.TrimSuffix(mode, "\r"))
+		mode = "redis_mode:" + problems.Printable(strings.TrimSuffix(mode, "\r"))
 	}
-	c.complain(i.link, topicKind, "", "reports no role in INFO (%s), so it is not a Redis server that can be monitored. Check the address", mode)
+	c.complain(i.link, problems.NotRedis, "", "reports no role in INFO (%s), so it is not a Redis server that can be monitored. Check the address", mode)
 }
 
 // roleChanged stores a new reported role; what tells none counts as no master,

@@ -8,6 +8,8 @@ import (
 	"gosentinel/internal/rules/reach"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/connerr"
+	"gosentinel/sentinel/internal/problems"
 )
 
 type connState uint8
@@ -34,7 +36,7 @@ type conn struct {
 	heardAt  time.Duration // last message on a Pub/Sub connection
 	local    string        // our own IP on it
 	answered bool          // something came on it
-	cutOff   uint8         // how many in a row have ended before anything came, up to manyCutOff
+	cutOff   connerr.EarlyEnds
 	sent     uint64
 	pending  pendings
 	ping     *Send // that of this connection, once it was needed
@@ -81,8 +83,8 @@ type link struct {
 	renewedAt    time.Duration // when it was last opened anew for an order; never
 	movedAt      time.Duration // when its host name last left a connected IP; never
 	formerMaster string        // run id of the master that its host name has moved away from
-	complaints   complaints    // what is wrong with the instance
-	failure      linkFailure
+	complaints   problems.Set  // what is wrong with the instance
+	failure      connerr.Failure
 	errorReplyAt time.Duration // the latest error reply that kept it from counting as up; 0 = none
 
 	interruptedAt time.Duration // when the server last closed a connection on which it was responding; never
@@ -305,7 +307,7 @@ func (c *Core) greet(l *link, cn *conn) {
 		c.sendAuth(l, cn, auth)
 	} else {
 		// A complaint about a password that is no longer configured would stand for ever.
-		c.appease(l, topicCommand, "AUTH", "is no longer sent AUTH")
+		c.appease(l, problems.Command, "AUTH", "is no longer sent AUTH")
 	}
 	suffix := "-cmd"
 	if cn.pubsub {
@@ -383,7 +385,7 @@ func (c *Core) linkUp(in LinkUp) {
 	}
 	l.refusedAt, l.refusals = never, 0
 	l.reach.Reset(c.now.Mono)
-	l.recordConnected()
+	l.failure.RecordConnected()
 	c.resolveAgain(l.users[0]) // another server may have taken over the IP that was dialled
 	c.staggerTurns(l)
 	c.touch(l) // from now on it can be stale, and its turn is another
@@ -417,7 +419,7 @@ func (c *Core) linkDown(in LinkDown) {
 	cn := c.conns[in.Link]
 	if cn == nil {
 		if rc := c.calls[in.Link]; rc != nil {
-			c.callFailed(rc, plainReason(in.Reason))
+			c.callFailed(rc, problems.PrintableReason(in.Reason))
 			return
 		}
 		c.guideDown(in.Link)
@@ -430,7 +432,7 @@ func (c *Core) linkDown(in LinkDown) {
 		in.Ours = in.Ours && l.search.localError
 	} else {
 		// Before it is forgotten, and with it whether it had been up and had answered.
-		c.hearEnd(cn, in.Reason)
+		c.hearEnd(cn, in)
 		c.recordConnectionEnd(cn, in)
 	}
 	c.noteConnectionClosed(cn)

@@ -11,6 +11,8 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/connerr"
+	"gosentinel/sentinel/internal/problems"
 )
 
 // logged are the log-only warnings among effects.
@@ -61,7 +63,7 @@ func TestErrorsOfInstancesAreTold(t *testing.T) {
 		{6379, "CLIENT", "ERR max number of clients reached", resp.OK, "refuses connections: ERR max number of clients reached", "accepts connections again"},
 		{6379, "CLIENT", "DENIED Redis is running in protected mode", resp.OK, "refuses connections: DENIED Redis is running in protected mode", "accepts connections again"},
 		{6379, "INFO", "NOPERM x", resp.Str("role:master\r\n"), "replies to INFO with an error: NOPERM x", "no longer replies to INFO with an error"},
-		{6379, "PUBLISH", "OOM " + strings.Repeat("x", 1000), resp.Int(0), "replies to PUBLISH with an error: OOM " + strings.Repeat("x", maxWords-4), "no longer replies to PUBLISH with an error"},
+		{6379, "PUBLISH", "OOM " + strings.Repeat("x", 1000), resp.Int(0), "replies to PUBLISH with an error: OOM " + strings.Repeat("x", problems.MaxText-4), "no longer replies to PUBLISH with an error"},
 		{26379, "SENTINEL", "NOPERM x", opinion(0, "*", 0), "replies to SENTINEL with an error: NOPERM x", "no longer replies to SENTINEL with an error"},
 		{26379, "INFO", "NOPERM x", resp.Str(""), "replies to INFO with an error: NOPERM x", "no longer replies to INFO with an error"},
 	} {
@@ -132,9 +134,9 @@ func TestConnectionsThatEndAreTold(t *testing.T) {
 	}{
 		{"closed at once", "Server closed the connection", true, "closes connections without replying: Server closed the connection", 3},
 		{"handshake", "TLS handshake: x509: bad\x1b", false, "refuses connections: TLS handshake: x509: bad?", 1},
-		{"hung", handshakeTimeout, false, "does not respond to new connections: Connection timed out during the handshake", 3},
-		{"reset", "Connection reset by peer" + inHandshake, false, "closes connections without replying: Connection reset by peer during the handshake", 3},
-		{"long", "TLS handshake: " + strings.Repeat("x", maxWords) + "; renew it", false, "refuses connections: TLS handshake: " + strings.Repeat("x", maxWords) + "; renew it", 1},
+		{"hung", connerr.HandshakeTimeout, false, "does not respond to new connections: Connection timed out during the handshake", 3},
+		{"reset", "Connection reset by peer" + connerr.InHandshake, false, "closes connections without replying: Connection reset by peer during the handshake", 3},
+		{"long", "TLS handshake: " + strings.Repeat("x", problems.MaxText) + "; renew it", false, "refuses connections: TLS handshake: " + strings.Repeat("x", problems.MaxText) + "; renew it", 1},
 		{"no TLS here", "Failed to initialize TLS", false, "refuses connections: Failed to initialize TLS", 1},
 		{"refused", "Connection refused", false, "", 5},
 	} {
@@ -204,12 +206,12 @@ func TestComplaintsAreBounded(t *testing.T) {
 		}
 	}
 	junk(1000)
-	require.Equal(t, complaintsKept, lines)
-	require.Len(t, m.link.complaints, complaintsKept)
+	require.Equal(t, problems.MaxTracked, lines)
+	require.Len(t, m.link.complaints, problems.MaxTracked)
 	r.wait(time.Minute)
 	junk(2000)
-	require.Equal(t, 2*complaintsKept, lines)
-	require.Len(t, m.link.complaints, complaintsKept)
+	require.Equal(t, 2*problems.MaxTracked, lines)
+	require.Len(t, m.link.complaints, problems.MaxTracked)
 }
 
 // What tells no role is shown as a slave, as in the original; nobody is

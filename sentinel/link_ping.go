@@ -7,6 +7,7 @@ import (
 	"gosentinel/internal/base/invariant"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/connerr"
 )
 
 // restartClocks makes the ping clocks those of a link just created; the next
@@ -157,7 +158,7 @@ func (c *Core) pong(l *link, v resp.Value) {
 		c.pollShutdown(l)
 		l.smoothRTT(now - l.lastPing)
 		l.lastOK, l.okStall, l.waits, l.wellAt = now, c.stalled, false, now
-		l.failure = linkFailure{}
+		l.failure = connerr.Failure{}
 		c.touch(l) // its next PING is due later than a repetition of this one was
 		// LOADING does not end a reboot: until PONG its data may be gone (B-313).
 		if i := l.users[0]; pong && i.kind == kindMaster {

@@ -1,5 +1,7 @@
 package sentinel
 
+import "gosentinel/sentinel/internal/problems"
+
 // rejectionPeriods is for how many PING periods a rejection counts. A peer that
 // stops replying after one is down, which is another problem.
 const rejectionPeriods = 5
@@ -11,10 +13,9 @@ const rejectionPeriods = 5
 func (c *Core) acceptance(m *master) (rejecting, awaited int) {
 	for _, p := range m.peers {
 		l := p.link
-		refusal := l.complaints.find(topicCommand, "PING") // NOPERM
 		switch {
 		case !p.counts():
-		case l.denied || refusal != nil && refusal.lasts:
+		case l.denied || l.complaints.IsActive(problems.Command, "PING"): // NOPERM
 			if c.now.Mono-l.lastReply < rejectionPeriods*c.params.PingPeriod {
 				rejecting++
 			}

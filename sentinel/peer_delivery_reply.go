@@ -7,6 +7,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/problems"
 )
 
 // ackWaiter holds the reply to an operator's command until every connected peer has
@@ -98,9 +99,9 @@ func (w *ackWaiter) logAndBuildReply(c *Core) resp.Value {
 	c.logLine(event.LevelWarning, "SENTINEL "+strings.Join(first.words, " ")+" is "+by)
 	switch maintenance := first.kind == deliverMaintenanceOn || first.kind == deliverMaintenanceOff; {
 	case decisive != nil && first.kind == deliverMaintenanceOn:
-		return resp.Err("ERR Maintenance of '" + plain(decisive.familyName()) + "' is set on this Sentinel but is not effective: " + by)
+		return resp.Err("ERR Maintenance of '" + problems.Printable(decisive.familyName()) + "' is set on this Sentinel but is not effective: " + by)
 	case decisive != nil:
-		return resp.Err("ERR Maintenance of '" + plain(decisive.familyName()) + "' is off on this Sentinel but may still block a failover: " + by)
+		return resp.Err("ERR Maintenance of '" + problems.Printable(decisive.familyName()) + "' is off on this Sentinel but may still block a failover: " + by)
 	case maintenance, w.force && !failed:
 		return resp.OK
 	case failed:

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"gosentinel/conf"
+	"gosentinel/sentinel/internal/problems"
 )
 
 // SecretReloaded is the input that carries the new content of a password file.
@@ -38,8 +39,7 @@ func (c *Core) secretReloaded(in SecretReloaded) {
 // retryAuth repeats a rejected AUTH on a connection that still works with the previous password.
 // Password files are updated one host at a time, so the other side may accept it by now.
 func (c *Core) retryAuth(l *link) {
-	rejected := l.complaints.find(topicCommand, "AUTH")
-	if rejected != nil && rejected.lasts && !l.denied && l.cmd.answered && c.loginFromFile(l.users[0]) {
+	if l.complaints.IsActive(problems.Command, "AUTH") && !l.denied && l.cmd.answered && c.loginFromFile(l.users[0]) {
 		c.sendAuth(l, &l.cmd, c.credentials(l.users[0]))
 	}
 }

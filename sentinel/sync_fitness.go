@@ -8,6 +8,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/internal/problems"
 )
 
 // The guarantee of synchronous mode depends on permissions and settings that INFO does not show.
@@ -113,7 +114,7 @@ func (c *Core) fitnessReply(i *instance, kind sendKind, v resp.Value) {
 
 func earlyFlush(setting []resp.Value) string {
 	if len(setting) == 2 && syncrep.FlushesEarly(setting[1].Str) {
-		return plain(setting[1].Str)
+		return problems.Printable(setting[1].Str)
 	}
 	return ""
 }

@@ -15,6 +15,7 @@ import (
 	"gosentinel/internal/wire/syntax"
 	"gosentinel/quorum"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/problems"
 	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
 )
@@ -359,7 +360,7 @@ func (c *Core) showSync(id ReqID, m *master) {
 
 // logOldProxy reports a proxy that gets no lease because it would not wait for replicas.
 func (c *Core) logOldProxy(m *master) {
-	c.complain(m.link, topicOldProxy, m.name, "is in synchronous mode, so a proxy of an older version gets no write lease. Upgrade the proxy")
+	c.complain(m.link, problems.OldProxy, m.name, "is in synchronous mode, so a proxy of an older version gets no write lease. Upgrade the proxy")
 }
 
 // isPartitionedFromMaster reports whether a peer still reaches a master that does not respond to this Sentinel.
