@@ -11,6 +11,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/cmdargs"
 	"gosentinel/sentinel/internal/problems"
 )
 
@@ -234,7 +235,7 @@ func (c *Core) forgetNode(id ReqID, rc *redisCluster, node string, force bool) {
 // Rule: CL-60.
 func (c *Core) refuseForgetNode(rc *redisCluster, node string, force bool) string {
 	if rc.view == nil || rc.view.Node(node) == nil {
-		return "ERR Unknown node " + echo(node)
+		return "ERR Unknown node " + cmdargs.Echo(node)
 	}
 	n := rc.view.Node(node)
 	at := rc.instanceAt(n.Addr)

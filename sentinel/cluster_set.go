@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"gosentinel/conf"
+	"gosentinel/sentinel/internal/cmdargs"
 )
 
 // optionsOrRefuse is what SENTINEL SET changes: a master, or what stands for the options of all
@@ -67,12 +68,12 @@ func (c *Core) mastersOrRefuse(in Request) (masters []*master, known bool) {
 // pointless says what is wrong with an option of a cluster that only masters have, or "".
 //
 // Rule: CL-2.
-func pointless(o typedOption, rc *redisCluster) string {
+func pointless(o cmdargs.Option, rc *redisCluster) string {
 	switch {
 	case rc != nil && !o.IsOf(conf.OfClusters):
-		return "ERR Option '" + echo(o.name) + "' does not apply to a cluster"
+		return "ERR Option '" + cmdargs.Echo(o.Typed) + "' does not apply to a cluster"
 	case rc == nil && !o.IsOf(conf.OfMasters):
-		return "ERR Unknown option or number of arguments for SENTINEL SET '" + echo(o.name) + "'"
+		return "ERR Unknown option or number of arguments for SENTINEL SET '" + cmdargs.Echo(o.Typed) + "'"
 	}
 	return ""
 }

@@ -10,6 +10,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/internal/wire/syntax"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/cmdargs"
 )
 
 const textOnlyConfig = "ERR Only SENTINEL CONFIG GET <param> [<param> <param> ...]/ SET <param> <value> [<param> <value> ...] are supported."
@@ -30,9 +31,9 @@ var settings = [...]setting{
 		func(c *Core, v string) { c.resolveHostnames = equalFold(v, "yes") }},
 	{"announce-hostnames", func(c *Core) string { return yesNo(c.announceHostnames) }, isYesNo, false,
 		func(c *Core, v string) { c.announceNames(equalFold(v, "yes")) }},
-	{"announce-ip", func(c *Core) string { return c.announceIP }, isAnnounceIP, true,
+	{"announce-ip", func(c *Core) string { return c.announceIP }, cmdargs.IsAnnounceIP, true,
 		(*Core).setAnnounceIP},
-	{"announce-port", func(c *Core) string { return itoa(c.announcePort) }, isPort, false,
+	{"announce-port", func(c *Core) string { return itoa(c.announcePort) }, cmdargs.IsAnnouncePort, false,
 		func(c *Core, v string) {
 			n, _ := resp.ParseInt(v)
 			c.announcePort = int(n)
@@ -41,7 +42,7 @@ var settings = [...]setting{
 		func(c *Core, v string) { c.peerUser = v }},
 	{"sentinel-pass", func(c *Core) string { return c.peerPass.Reveal() }, nil, true,
 		func(c *Core, v string) { c.peerPass = conf.NewSecret(v) }},
-	{"loglevel", func(c *Core) string { return strings.ToLower(c.logLevel) }, isLogLevel, false,
+	{"loglevel", func(c *Core) string { return strings.ToLower(c.logLevel) }, cmdargs.IsLogLevel, false,
 		func(c *Core, v string) {
 			c.logLevel = strings.ToLower(v)
 			c.emit(SetLogLevel{Level: c.logLevel})
@@ -60,19 +61,6 @@ func yesNo(b bool) string {
 }
 
 func isYesNo(v string) bool { return equalFold(v, "yes") || equalFold(v, "no") }
-
-// isAnnounceIP tells whether others can read the hellos that carry it; "" ends
-// that one is announced.
-func isAnnounceIP(v string) bool { return v == "" || conf.ValidHost(v) }
-
-func isPort(v string) bool {
-	n, ok := resp.ParseInt(v)
-	return ok && n >= 0 && n <= 65535
-}
-
-func isLogLevel(v string) bool {
-	return slices.Contains([]string{"debug", "verbose", "notice", "warning", "nothing"}, strings.ToLower(v))
-}
 
 // config reads or changes settings.
 //
@@ -111,13 +99,13 @@ func (c *Core) configSet(in Request) {
 		k := findSetting(name)
 		switch {
 		case k < 0:
-			c.refuse(in.ID, "ERR Invalid argument '"+echo(name)+"' to SENTINEL CONFIG SET")
+			c.refuse(in.ID, "ERR Invalid argument '"+cmdargs.Echo(name)+"' to SENTINEL CONFIG SET")
 			return
 		case chosen[k]:
-			c.refuse(in.ID, "ERR Duplicate argument '"+echo(name)+"' to SENTINEL CONFIG SET")
+			c.refuse(in.ID, "ERR Duplicate argument '"+cmdargs.Echo(name)+"' to SENTINEL CONFIG SET")
 			return
 		case i+1 == len(in.Args):
-			c.refuse(in.ID, "ERR Missing argument '"+echo(name)+"' value")
+			c.refuse(in.ID, "ERR Missing argument '"+cmdargs.Echo(name)+"' value")
 			return
 		}
 		chosen[k] = true
@@ -130,12 +118,12 @@ func (c *Core) configSet(in Request) {
 			c.refuse(in.ID, textBadChar)
 			return
 		case s.valid != nil && !s.valid(value):
-			c.refuse(in.ID, "ERR Invalid value '"+echo(value)+"' to SENTINEL CONFIG SET '"+echo(name)+"'")
+			c.refuse(in.ID, "ERR Invalid value '"+cmdargs.Echo(value)+"' to SENTINEL CONFIG SET '"+cmdargs.Echo(name)+"'")
 			return
 		}
 	}
 	if key, value := c.unloadable(in.Args); key != "" {
-		c.refuse(in.ID, "ERR Invalid value '"+echo(value)+"' to SENTINEL CONFIG SET '"+echo(key)+"'")
+		c.refuse(in.ID, "ERR Invalid value '"+cmdargs.Echo(value)+"' to SENTINEL CONFIG SET '"+cmdargs.Echo(key)+"'")
 		return
 	}
 	user, pass, told := c.peerUser, c.peerPass, c.announced()
@@ -254,12 +242,12 @@ func (c *Core) debug(in Request) {
 		name := string(rest[0])
 		period := c.params.Find(name)
 		if period == nil || len(rest) < 2 {
-			c.refuse(in.ID, "ERR Unknown option or number of arguments for SENTINEL DEBUG '"+echo(name)+"'")
+			c.refuse(in.ID, "ERR Unknown option or number of arguments for SENTINEL DEBUG '"+cmdargs.Echo(name)+"'")
 			return
 		}
 		n, ok := resp.ParseInt(rest[1])
 		if !ok || n < 1 || n > conf.MaxNumber {
-			c.refuse(in.ID, "ERR Invalid argument '"+echo(string(rest[1]))+"' for SENTINEL DEBUG '"+echo(name)+"'")
+			c.refuse(in.ID, "ERR Invalid argument '"+cmdargs.Echo(string(rest[1]))+"' for SENTINEL DEBUG '"+cmdargs.Echo(name)+"'")
 			return
 		}
 		*period = time.Duration(n) * time.Millisecond

@@ -9,6 +9,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/internal/refusal"
 )
 
 const notSaved = "-ERR Failed to save config file. Check server logs."
@@ -83,8 +84,8 @@ func TestSetRefuses(t *testing.T) {
 		{"rename-command ~ b", "-ERR Invalid argument '' for SENTINEL SET 'rename-command'"},
 		{"auth-pass a\nsentinel", "-ERR Invalid character in value."},
 		{"rename-command a b\nc", "-ERR Invalid character in value."},
-		{"notification-script ~", "-" + textScriptsDenied},
-		{"client-reconfig-script /bin/true", "-" + textScriptsDenied},
+		{"notification-script ~", "-" + refusal.ScriptsDenied.String()},
+		{"client-reconfig-script /bin/true", "-" + refusal.ScriptsDenied.String()},
 	} {
 		t.Run(tc.args, func(t *testing.T) {
 			r := newRig(t, watched("mm", "10.0.0.1", 6379, 2))

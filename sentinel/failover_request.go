@@ -2,13 +2,12 @@ package sentinel
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"gosentinel/internal/rules/bestcopy"
-	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/cmdargs"
 	"gosentinel/sentinel/internal/refusal"
 )
 
@@ -41,57 +40,19 @@ func (w failoverRequest) adaptedTo(m *master) failoverRequest {
 	return w
 }
 
-// Bounds of TIMEOUT, in ms.
-const (
-	minHandover = 100
-	maxHandover = 60000
-)
-
-// readFailoverRequest reads the words behind the name of the master; bad is the
-// error of the reply.
+// readFailoverRequest parses the words that follow the master's name.
 //
 // Rule: G-10, G-11.
-func (c *Core) readFailoverRequest(words [][]byte) (want failoverRequest, bad refusal.Reason) {
-	var host, port, timeout []byte
-	for len(words) > 0 {
-		switch word := strings.ToUpper(string(words[0])); {
-		case word == "COORDINATED" && !want.coordinated:
-			want.coordinated, words = true, words[1:]
-		case word == "DRYRUN" && !want.dryRun:
-			want.dryRun, words = true, words[1:]
-		case word == "FORCE" && !want.force:
-			want.force, words = true, words[1:]
-		case word == "TO" && len(words) > 2 && host == nil:
-			host, port, words = words[1], words[2], words[3:]
-		case word == "TIMEOUT" && len(words) > 1 && timeout == nil:
-			timeout, words = words[1], words[2:]
-		default:
-			return want, refusal.UnknownOption
+func (c *Core) readFailoverRequest(words [][]byte) (failoverRequest, refusal.Reason) {
+	options, bad := cmdargs.ParseFailover(words)
+	want := failoverRequest{coordinated: options.Coordinated, dryRun: options.DryRun, force: options.Force, timeout: options.Timeout}
+	if options.Port != 0 {
+		var isKnown bool
+		if want.to, isKnown = c.addressAsKnown(options.Host, options.Port); !isKnown {
+			want.to = replication.Addr{Host: options.Host, Port: options.Port}
 		}
 	}
-	if timeout != nil && !want.coordinated {
-		return want, refusal.UnknownOption
-	}
-	if want.force && want.coordinated {
-		return want, refusal.ForceCoordinated
-	}
-	if host != nil {
-		n, ok := resp.ParseInt(port)
-		if !ok || n < 1 || n > 65535 {
-			return want, refusal.InvalidPort
-		}
-		if want.to, ok = c.addressAsKnown(string(host), int(n)); !ok {
-			want.to = replication.Addr{Host: string(host), Port: int(n)}
-		}
-	}
-	if timeout != nil {
-		n, ok := resp.ParseInt(timeout)
-		if !ok || n < minHandover || n > maxHandover {
-			return want, refusal.InvalidTimeout{Value: echo(string(timeout))}
-		}
-		want.timeout = time.Duration(n) * time.Millisecond
-	}
-	return want, nil
+	return want, bad
 }
 
 // bars says why r is not what was asked for, or nil.
@@ -213,7 +174,7 @@ func (w *failoverRequest) protectsLeases(m *master) bool { return !w.force && m.
 //
 // Rule: G-11.
 func (c *Core) refuseTarget(m *master, want *failoverRequest) refusal.Reason {
-	target := echo(replication.Join(want.to.Host, want.to.Port))
+	target := cmdargs.Echo(replication.Join(want.to.Host, want.to.Port))
 	r := m.findReplica(want.to)
 	if r == nil {
 		return refusal.UnknownTarget{Target: target}

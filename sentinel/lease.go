@@ -10,6 +10,7 @@ import (
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/internal/cmdargs"
 	"gosentinel/sentinel/internal/refusal"
 )
 
@@ -105,7 +106,7 @@ func (c *Core) leaseCommand(in Request) {
 		c.reply(in.ID, resp.List(rows...)) // what it shows is on disk first (E-40)
 		return
 	}
-	c.refuse(in.ID, "ERR Invalid argument '"+echo(bad)+"' for SENTINEL LEASE")
+	c.refuse(in.ID, "ERR Invalid argument '"+cmdargs.Echo(bad)+"' for SENTINEL LEASE")
 }
 
 // grantLeaseRow answers for one master.

@@ -10,6 +10,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/cmdargs"
 	"gosentinel/sentinel/internal/refusal"
 )
 
@@ -130,7 +131,7 @@ func (c *Core) maintenanceCommand(in Request) {
 func (c *Core) beginMaintenance(id ReqID, masters []*master, seconds []byte, force bool) {
 	n, ok := resp.ParseInt(seconds)
 	if !ok || n < 1 || n > int64(maxMaintenance/time.Second) {
-		c.refuse(id, "ERR Invalid argument '"+echo(string(seconds))+"' for SENTINEL MAINTENANCE")
+		c.refuse(id, "ERR Invalid argument '"+cmdargs.Echo(string(seconds))+"' for SENTINEL MAINTENANCE")
 		return
 	}
 	for _, m := range masters {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"gosentinel/conf"
+	"gosentinel/sentinel/internal/cmdargs"
 	"gosentinel/sentinel/internal/problems"
 )
 
@@ -89,5 +90,5 @@ func (c *Core) helloSecrets() []conf.Secret {
 
 // overriddenBy is the error for a command that sets a password which f provides.
 func overriddenBy(f *conf.SecretFile) string {
-	return "ERR This password comes from " + f.Setting + "; edit " + echo(f.Path) + " instead"
+	return "ERR This password comes from " + f.Setting + "; edit " + cmdargs.Echo(f.Path) + " instead"
 }

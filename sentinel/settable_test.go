@@ -15,6 +15,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/testkit/tier"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/internal/refusal"
 )
 
 // oneFile is a conf.Host with a config file and nothing else.
@@ -295,7 +296,7 @@ func TestRenamesAreBounded(t *testing.T) {
 		}
 		return r.line(args...)
 	}
-	require.Equal(t, "-"+textManyOptions, rename(0, 50000))
+	require.Equal(t, "-"+refusal.TooManyOptions.String(), rename(0, 50000))
 	require.Empty(t, r.c.byName["mm"].options.Renames, "nothing of it is applied")
 	require.Equal(t, "+OK", rename(0, conf.MaxRenames))
 	require.Equal(t, "-ERR Invalid argument 'cmd512' for SENTINEL SET 'rename-command'", rename(conf.MaxRenames, conf.MaxRenames+1))

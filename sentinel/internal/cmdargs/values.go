@@ -1,0 +1,31 @@
+package cmdargs
+
+import (
+	"slices"
+	"strings"
+
+	"gosentinel/conf"
+	"gosentinel/internal/wire/resp"
+)
+
+// Echo returns a client's input as an error reply repeats it: up to its first NUL.
+//
+// Rule: K-0.
+func Echo(arg string) string {
+	s, _, _ := strings.Cut(arg, "\x00")
+	return s
+}
+
+// IsAnnounceIP reports whether peers can parse a hello that carries v. The empty value unsets announce-ip.
+func IsAnnounceIP(v string) bool { return v == "" || conf.ValidHost(v) }
+
+// IsAnnouncePort reports whether v is a port, or 0, which unsets announce-port.
+func IsAnnouncePort(v string) bool {
+	n, ok := resp.ParseInt(v)
+	return ok && n >= 0 && n <= 65535
+}
+
+// IsLogLevel reports whether v is a value of loglevel.
+func IsLogLevel(v string) bool {
+	return slices.Contains([]string{"debug", "verbose", "notice", "warning", "nothing"}, strings.ToLower(v))
+}
