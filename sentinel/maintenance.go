@@ -232,10 +232,10 @@ func (c *Core) tellMaintenance(p *peer) {
 const maintenanceSlack = 5 * time.Second
 
 // maintenanceMismatch compares a peer's reply to SENTINEL MAINTENANCE with d. It returns
-// the difference, or "" if the peer has the same state.
+// the difference, or NoAckCause if the peer has the same state.
 //
 // Rule: B-440.
-func (c *Core) maintenanceMismatch(d *delivery, status resp.Value) string {
+func (c *Core) maintenanceMismatch(d *delivery, status resp.Value) refusal.AckCause {
 	left := time.Duration(-1)
 	for fields := status.Unfold().Elems; len(fields) >= 2; fields = fields[2:] {
 		if n, ok := resp.ParseInt([]byte(fields[1].Str)); ok && fields[0].Str == "remaining-ms" {
@@ -244,13 +244,13 @@ func (c *Core) maintenanceMismatch(d *delivery, status resp.Value) string {
 	}
 	switch on := d.kind == deliverMaintenanceOn; {
 	case left < 0:
-		return "its reply is not a maintenance status"
+		return refusal.AckMalformed
 	case !on && left > 0:
-		return "it has a newer MAINTENANCE ON; run the command on that Sentinel"
+		return refusal.AckNewerOn
 	case on && (left == 0 || c.now.Mono+left+maintenanceSlack < d.expires):
-		return "it has a newer maintenance setting that ends earlier; run the command on that Sentinel"
+		return refusal.AckEndsEarlier
 	}
-	return ""
+	return refusal.NoAckCause
 }
 
 // hearMaintenance takes the word of a peer, if it is newer than ours.

@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/internal/refusal"
 )
 
 // MAINTENANCE, FORGET and ACK are forwarded to every peer. A peer can refuse them
@@ -51,9 +52,9 @@ type forwarded struct {
 type delivery struct {
 	forwarded
 	sentAt  time.Duration
-	sentOn  LinkID // the connection on which a reply is outstanding; 0 = none
-	ackedOn LinkID // the connection on which it was acknowledged; 0 = it was not
-	refusal string // why the last reply was no acknowledgement
+	sentOn  LinkID                 // the connection on which a reply is outstanding; 0 = none
+	ackedOn LinkID                 // the connection on which it was acknowledged; 0 = it was not
+	refusal refusal.Unacknowledged // why the last reply was no acknowledgement
 	waiter  *ackWaiter
 }
 
@@ -77,36 +78,36 @@ const (
 // ackStatus returns the state of d at p and, unless p has acknowledged it, the reason.
 //
 // Rule: B-440.
-func (c *Core) ackStatus(p *peer, d *delivery) (ackState, string) {
+func (c *Core) ackStatus(p *peer, d *delivery) (ackState, refusal.Unacknowledged) {
 	l := p.link
 	// A peer can restart without its maintenance state, or as another program, so that
 	// acknowledgement ends with the connection.
 	if d.ackedOn != 0 && (d.kind != deliverMaintenanceOn || d.ackedOn == l.cmd.id) {
-		return ackReceived, ""
+		return ackReceived, refusal.Unacknowledged{}
 	}
 	kindKnown := l.kindOn == l.cmd.id
 	switch {
 	case !p.connected() && d.ackedOn != 0:
-		return ackUnreachable, "it disconnected after acknowledging and may have restarted"
+		return ackUnreachable, refusal.Unacknowledged{Cause: refusal.AckOutdated}
 	case !p.connected():
-		return ackUnreachable, "it is unreachable"
+		return ackUnreachable, refusal.Unacknowledged{Cause: refusal.AckUnreachable}
 	case p.mute():
-		return ackUnreachable, "another process replies at its address"
+		return ackUnreachable, refusal.Unacknowledged{Cause: refusal.AckOtherProcess}
 	case kindKnown && l.kindError != "":
-		return ackFailed, "it refused INFO, which identifies gosentinel peers: " + l.kindError
+		return ackFailed, refusal.Unacknowledged{Cause: refusal.AckInfoRefused, Detail: l.kindError}
 	case kindKnown && !l.isGosentinel:
-		return ackUnsupported, "it runs Redis Sentinel, which does not support the command"
-	case d.refusal != "":
+		return ackUnsupported, refusal.Unacknowledged{Cause: refusal.AckUnsupported}
+	case d.refusal.Cause != refusal.NoAckCause:
 		return ackFailed, d.refusal
 	case c.now.Mono < max(d.sentAt, l.cmd.triedAt)+ackTimeout:
-		return ackAwaited, "it has not replied yet"
+		return ackAwaited, refusal.Unacknowledged{Cause: refusal.AckAwaited}
 	}
-	return ackFailed, "it has not replied"
+	return ackFailed, refusal.Unacknowledged{Cause: refusal.AckTimedOut}
 }
 
 // peerReason names p and says why it has not acknowledged.
-func (c *Core) peerReason(p *peer, reason string) string {
-	return "Sentinel " + shortID(p.runID) + " at " + c.replicaName(p.addr) + ": " + reason
+func (c *Core) peerReason(p *peer, reason refusal.Unacknowledged) string {
+	return "Sentinel " + shortID(p.runID) + " at " + c.replicaName(p.addr) + ": " + reason.String()
 }
 
 // canDeliver reports whether d can be sent to p now.
@@ -125,18 +126,18 @@ func (c *Core) deliver(p *peer, d *delivery, cmds ...[]string) {
 //
 // Rule: B-440.
 func (c *Core) deliveryReply(l *link, d *delivery, v resp.Value) {
-	d.ackedOn, d.refusal = 0, ""
+	d.ackedOn, d.refusal = 0, refusal.Unacknowledged{}
 	switch {
 	// Already forgotten there, for example by an attempt whose reply was lost.
 	case v.Kind == resp.Error && (v.Str == textNoReplica || v.Str == textNoSentinel):
 	case v.Kind == resp.Error && strings.HasPrefix(v.Str, "NOPERM"):
-		d.refusal = "its ACL refused the command; grant +sentinel|" + strings.ToLower(d.words[0]) + " to the sentinel-user"
+		d.refusal = refusal.Unacknowledged{Cause: refusal.AckDenied, Detail: strings.ToLower(d.words[0])}
 	case v.Kind == resp.Error:
-		d.refusal = "it replied: " + c.words(l, v.Str)
+		d.refusal = refusal.Unacknowledged{Cause: refusal.AckErrorReply, Detail: c.words(l, v.Str)}
 	case d.kind == deliverMaintenanceOn || d.kind == deliverMaintenanceOff:
-		d.refusal = c.maintenanceMismatch(d, v)
+		d.refusal.Cause = c.maintenanceMismatch(d, v)
 	}
-	if d.refusal == "" {
+	if d.refusal.Cause == refusal.NoAckCause {
 		d.ackedOn = l.cmd.id
 	}
 	c.endDelivery(d)
