@@ -7,8 +7,8 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/wire/escape"
 	"gosentinel/internal/wire/resp"
-	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/failovertext"
 )
 
 // printer writes instances as they are at one moment.
@@ -228,22 +228,7 @@ func (c *Core) checkQuorum(in Request) {
 }
 
 func (c *Core) quorumReply(m *master) resp.Value {
-	usable := c.usable(m)
-	prefix := "NOQUORUM " + itoa(usable) + " usable Sentinels."
-	bad := ""
-	if usable < m.options.Quorum {
-		bad += " Not enough available Sentinels to reach the specified quorum for this master"
-	}
-	if usable < quorum.Majority(m.voters()) {
-		if bad != "" {
-			bad += "."
-		}
-		bad += " Not enough available Sentinels to reach the majority and authorize a failover"
-	}
-	if bad != "" {
-		return resp.Err(prefix + bad)
-	}
-	return resp.Status("OK " + itoa(usable) + " usable Sentinels. Quorum and failover authorization can be reached")
+	return failovertext.QuorumReply(c.usable(m), m.options.Quorum, m.voters())
 }
 
 // showExplanation tells why things stand as they do for one master.

@@ -6,12 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
-	"gosentinel/sentinel/status"
+	"gosentinel/sentinel/internal/failovertext"
 )
 
 // loadingPoll is how often a restarted server is queried while it loads, if a full sync that begins
@@ -162,31 +161,8 @@ func (c *Core) logWait(m *master, d *decision) {
 
 // waitText says why d is Wait and for how long, or returns "" if no server could be promoted anyway.
 func (c *Core) waitText(d *decision) string {
-	switch {
-	case d.Action != bestcopy.Wait:
-		return ""
-	case d.AwaitsMaster:
-		args := []string{"failover", d.m.name}
-		if d.NeedsForce {
-			args = append(args, "--force")
-		}
-		return d.Reason + ". " + stepForAwaitedMaster(d) + ", or accept the loss of its newer writes with " + advice.Gosentinel(args...)
-	case d.waitsUntilDeadline() && d.m.link.failure.Fault.IsErrorReply():
-		return d.Reason + ", which is promoted in " + status.Lasting(d.Deadline-c.now.Mono) + " unless you correct the master's error (" + d.m.link.failure.Text + ")"
-	case d.waitsUntilDeadline():
-		return d.Reason + ", which is promoted in " + status.Lasting(d.Deadline-c.now.Mono)
-	}
-	return d.Reason
-}
-
-func stepForAwaitedMaster(d *decision) string {
-	switch {
-	case !d.MasterReplies:
-		return "Start the master"
-	case d.m.link.failure.Text == "":
-		return "Wait until it has loaded its data"
-	}
-	return "Correct its error (" + d.m.link.failure.Text + ")"
+	failure := &d.m.link.failure
+	return failovertext.Wait(&d.Decision, failovertext.Master{Name: d.m.name, Error: failure.Text, IsErrorReply: failure.Fault.IsErrorReply()}, c.now.Mono)
 }
 
 // unfitTime is when m counts as down although it responds, or farAway.

@@ -13,6 +13,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/failovertext"
 	"gosentinel/sentinel/internal/hello"
 	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
@@ -315,19 +316,7 @@ func (e explainer) failback() []status.Reason {
 	}
 	obstacle, wait := c.decideFailback(m, target)
 	r.Data = facts("target", target.name, "wait_ms", max(wait, 0), "attempts", m.failback.attempts)
-	switch {
-	case obstacle != failback.None:
-		r.Text = fmt.Sprintf("no failback to %s, because %s", target.name, obstacle)
-	case m.failback.refusal != "":
-		r.Text = fmt.Sprintf("no failback to %s, because a coordinated failover is not possible: %s", target.name, m.failback.refusal)
-	case wait <= 0:
-		r.Text = "failback to " + target.name + " is due now"
-	default:
-		r.Text = fmt.Sprintf("failback to %s in %s, if it stays in sync", target.name, status.Lasting(wait))
-	}
-	if m.failback.attempts > 0 {
-		r.Text += "; earlier failbacks have extended the wait"
-	}
+	r.Text = failovertext.Failback{Target: target.name, Obstacle: obstacle, Refusal: m.failback.refusal, Wait: wait, Attempts: m.failback.attempts}.String()
 	return []status.Reason{r}
 }
 

@@ -2,7 +2,6 @@ package sentinel
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/failovertext"
 	"gosentinel/sentinel/internal/refusal"
 )
 
@@ -148,7 +148,7 @@ func (p *preparation) act(c *Core) {
 	case p.want.failback:
 		c.startFailback(p, cmp.Or(bad, why))
 	case p.want.dryRun:
-		c.reply(p.id, resp.List(c.rehearsal(p, target, bad, why)...))
+		c.reply(p.id, resp.List(c.dryRunReply(p, target, bad, why)...))
 	case bad != nil:
 		c.refuse(p.id, bad.String())
 	case why != nil:
@@ -242,59 +242,28 @@ func (c *Core) prepared(p *preparation) (target *replica, why refusal.Reason) {
 	return target, nil
 }
 
-// rehearsal are the lines of a dry run. bad is the error that the command would
-// have been answered with, why what the master would not do.
+// dryRunReply describes what the request would do. bad is the error that it would have returned, and
+// obstacle is why the master would not hand over.
 //
 // Rule: G-13.
-func (c *Core) rehearsal(p *preparation, target *replica, bad, why refusal.Reason) (lines []resp.Value) {
+func (c *Core) dryRunReply(p *preparation, target *replica, bad, obstacle refusal.Reason) (lines []resp.Value) {
 	m := p.of
-	say := func(format string, args ...any) { lines = append(lines, resp.Str(fmt.Sprintf(format, args...))) }
-	verdict, to := "yes", "none"
-	if bad != nil || why != nil {
-		verdict = "no"
-	}
 	d := c.manualDecision(m, &p.want)
+	run := failovertext.DryRun{
+		Refusal: bad, Obstacle: obstacle, Risk: d.Risk, IsCoordinated: p.want.coordinated, Pause: pauseLead, HasMinReplicas: m.info.MinReplicas,
+		Usable: c.usable(m), Voters: m.voters(), Needed: quorum.Need(m.voters(), m.options.Quorum),
+	}
 	if chosen := d.chosen(); chosen != nil {
-		to = c.replicaName(chosen.addr)
-	}
-	say("%s", verdict)
-	if bad != nil {
-		say("reason: %s", bad)
-	}
-	say("target: %s", to)
-	if d.Risk != "" {
-		say("risk: %s", d.Risk)
+		run.Target = c.replicaName(chosen.addr)
 	}
 	for k, r := range m.replicas {
-		switch reason := d.replicas()[k].Rejection; {
-		case r == target:
-			say("%s: would be promoted", r.name)
-		case reason != "":
-			say("%s: %s", r.name, reason)
-		default:
-			say("%s: eligible", r.name)
-		}
+		run.Replicas = append(run.Replicas, failovertext.Replica{Name: r.name, IsTarget: r == target, Rejection: d.replicas()[k].Rejection})
 	}
-	say("votes: %d usable of %d, %d needed", c.usable(m), m.voters(), quorum.Need(m.voters(), m.options.Quorum))
-	if p.want.coordinated {
-		ready, pause := "ready", fmt.Sprintf("%d ms and a few round trips", ms(pauseLead))
-		if why != nil {
-			ready = why.String()
-		}
-		if target != nil && p.refusesAck(target) && !m.failoverEndsPause() {
-			pause = "up to 1100 ms, because REPLCONF is not permitted on " + target.name
-		}
-		say("master: %s", ready)
-		say("pause: %s", pause)
+	if target != nil && p.refusesAck(target) && !m.failoverEndsPause() {
+		run.SlowTarget = target.name
 	}
-	// Without it a master that is cut off takes writes that are lost.
-	on := "off"
-	if m.info.MinReplicas {
-		on = "on"
-	}
-	say("min-replicas: %s", on)
-	for _, line := range c.rehearseSync(d) {
-		say("%s", line)
+	for _, line := range append(run.Lines(), c.rehearseSync(d)...) {
+		lines = append(lines, resp.Str(line))
 	}
 	return lines
 }

@@ -1,0 +1,40 @@
+package failovertext
+
+import (
+	"fmt"
+	"time"
+
+	"gosentinel/internal/rules/failback"
+	"gosentinel/sentinel/status"
+)
+
+// Failback is the progress of a failback that has a target.
+//
+// Rule: G-99.
+type Failback struct {
+	Target   string
+	Obstacle failback.Obstacle
+	Refusal  string // of the latest preparation
+	Wait     time.Duration
+	Attempts int
+}
+
+// String says when the master will move back, or why it will not.
+func (f Failback) String() string {
+	if f.Attempts > 0 {
+		return f.outlook() + "; earlier failbacks have extended the wait"
+	}
+	return f.outlook()
+}
+
+func (f Failback) outlook() string {
+	switch {
+	case f.Obstacle != failback.None:
+		return fmt.Sprintf("no failback to %s, because %s", f.Target, f.Obstacle)
+	case f.Refusal != "":
+		return fmt.Sprintf("no failback to %s, because a coordinated failover is not possible: %s", f.Target, f.Refusal)
+	case f.Wait <= 0:
+		return "failback to " + f.Target + " is due now"
+	}
+	return fmt.Sprintf("failback to %s in %s, if it stays in sync", f.Target, status.Lasting(f.Wait))
+}

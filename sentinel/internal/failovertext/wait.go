@@ -1,0 +1,50 @@
+package failovertext
+
+import (
+	"time"
+
+	"gosentinel/internal/rules/advice"
+	"gosentinel/internal/rules/bestcopy"
+	"gosentinel/sentinel/status"
+)
+
+// Master is the master whose failover waits.
+type Master struct {
+	Name         string
+	Error        string // of its connection; "" if there is none
+	IsErrorReply bool   // the master has sent Error itself
+}
+
+// Wait says why d postpones a promotion and for how long. It returns "" if d does not wait, or if no
+// server could be promoted anyway.
+//
+// Rule: D-8.
+func Wait(d *bestcopy.Decision, m Master, now time.Duration) string {
+	switch {
+	case d.Action != bestcopy.Wait:
+		return ""
+	case d.AwaitsMaster:
+		args := []string{"failover", m.Name}
+		if d.NeedsForce {
+			args = append(args, "--force")
+		}
+		return d.Reason + ". " + stepForAwaitedMaster(d, m) + ", or accept the loss of its newer writes with " + advice.Gosentinel(args...)
+	case d.Deadline == bestcopy.Forever:
+		return d.Reason
+	}
+	text := d.Reason + ", which is promoted in " + status.Lasting(d.Deadline-now)
+	if m.IsErrorReply {
+		text += " unless you correct the master's error (" + m.Error + ")"
+	}
+	return text
+}
+
+func stepForAwaitedMaster(d *bestcopy.Decision, m Master) string {
+	switch {
+	case !d.MasterReplies:
+		return "Start the master"
+	case m.Error == "":
+		return "Wait until it has loaded its data"
+	}
+	return "Correct its error (" + m.Error + ")"
+}
