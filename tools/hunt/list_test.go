@@ -6,7 +6,7 @@ const otherStands = `s[23] \S+ \+try-failover`
 // defects are those of election.md section 10, in its order, then ours.
 var defects = []defect{
 	{name: "minority", rule: "I-6", edits: []edit{
-		{"sentinel/elect.go", "return quorum.Need(max(m.failover.voters, m.voters()), m.options.Quorum)", "return quorum.Need(m.failover.voters, m.options.Quorum) - 1"},
+		{"sentinel/elect.go", "return quorum.Need(max(m.failover.voters, m.voters()), m.options.Quorum)", "return quorum.Need(max(m.failover.voters, m.voters()), m.options.Quorum) - 1"},
 	}},
 	{name: "any epoch", ci: true, transcript: "vote-of-old-epoch.txt", shows: `BROKEN .* I-6: .*`, edits: []edit{
 		{"quorum/tally.go", "case leader == self && epoch == failover:", "case leader == self:"},
