@@ -8,6 +8,7 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/cmdargs"
 )
 
 // A master that follows one of its replicas, which says that it is a master, has
@@ -167,7 +168,7 @@ func (c *Core) parkedUntil(i *instance) time.Duration {
 // Rule: G-35.
 const (
 	stuckInProgress = 5 * time.Second
-	stuckWaiting    = (maxHandover + 10000) * time.Millisecond
+	stuckWaiting    = (cmdargs.MaxTimeout + 10000) * time.Millisecond
 )
 
 // stuckSince is from when a FAILOVER of m's own is to be ended; never = there is

@@ -8,10 +8,10 @@ import (
 	"gosentinel/sentinel/internal/refusal"
 )
 
-// Bounds of TIMEOUT, in milliseconds.
+// Bounds of the TIMEOUT of SENTINEL FAILOVER, in milliseconds.
 const (
-	minTimeout = 100
-	maxTimeout = 60000
+	MinTimeout = 100
+	MaxTimeout = 60000
 )
 
 // Failover holds the options of SENTINEL FAILOVER.
@@ -59,7 +59,7 @@ func ParseFailover(words [][]byte) (f Failover, bad refusal.Reason) {
 	}
 	if timeout != nil {
 		n, ok := resp.ParseInt(timeout)
-		if !ok || n < minTimeout || n > maxTimeout {
+		if !ok || n < MinTimeout || n > MaxTimeout {
 			return f, refusal.InvalidTimeout{Value: Echo(string(timeout))}
 		}
 		f.Timeout = time.Duration(n) * time.Millisecond
