@@ -131,14 +131,19 @@ const (
 
 // addCluster begins to watch a cluster, as the file or a command describes it.
 func (c *Core) addCluster(name string, seeds []conf.Endpoint, options conf.Options) *redisCluster {
+	rc := c.newCluster(name, seeds, options)
+	c.clusters = append(c.clusters, rc)
+	c.touch(rc)
+	return rc
+}
+
+func (c *Core) newCluster(name string, seeds []conf.Endpoint, options conf.Options) *redisCluster {
 	rc := &redisCluster{name: name, seeds: seeds, members: map[nodeAddr]*member{}, viewAt: never, askedAt: never, changedAt: never, lastDownAt: never, calledAt: never, wokenAt: never}
 	rc.tending = tending{calmSince: never, movedAt: never}
 	rc.proto.options = options
 	rc.proto.instance = newInstance(c, kindMaster, &rc.proto, replication.Addr{Host: seeds[0].Host, Port: seeds[0].Port})
 	rc.proto.name = name
 	rc.proto.derive()
-	c.clusters = append(c.clusters, rc)
-	c.touch(rc)
 	return rc
 }
 

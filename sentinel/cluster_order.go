@@ -23,6 +23,12 @@ import (
 // five seconds.
 const handoverTry = 5500 * time.Millisecond
 
+// shardAttempt is the part of a failover that only a shard of a cluster has.
+type shardAttempt struct {
+	tookOver     bool // a node was told to take over without a vote of its cluster (CL-35)
+	switchesNode bool // the master of a shard is up, and hands over itself (CL-40)
+}
+
 // orderNode tells the chosen node to take over, and reports whether it has: by now the
 // cluster may help itself.
 //
@@ -55,7 +61,7 @@ func (c *Core) orderNode(m *master, r *replica) bool {
 			c.logCoded(event.LevelNotice, event.Event{Code: event.LogShardFailoverAborted, Master: m.name}, "Failover of '"+m.name+"' aborted: "+d.Because)
 			c.event(event.FailoverAbortNotElected, &m.instance, "")
 			c.endAttempt(m)
-			m.election.pauseUntil, m.election.long = c.now.Mono, false
+			m.election.pauseBriefly(c.now.Mono)
 			return false
 		}
 	}
@@ -66,7 +72,8 @@ func (c *Core) orderNode(m *master, r *replica) bool {
 	c.logLine(event.LevelWarning, "Shard '"+m.name+"': "+strings.TrimSpace("CLUSTER FAILOVER "+d.Act.String())+" to "+r.name+": "+d.Because)
 	c.sendNow(&r.link.cmd, pending{is: sendClusterOrder, inst: &r.instance}, cmd)
 	c.reportNodeOrder(m, r, cmd[2:]...)
-	f.sentOne, f.tookOver = true, d.Act == cluster.TakeOver
+	f.notePromotionSent()
+	f.tookOver = d.Act == cluster.TakeOver
 	if f.tookOver {
 		m.shard.told, m.shard.toldAt = r.addr, c.now.Mono
 	}
@@ -139,7 +146,7 @@ func (c *Core) confirmOwners(rc *redisCluster) {
 			c.confirmOwner(m, r, rc.nodeAt(r.addr).Epoch)
 			// It serves: another one in its place would lose what it has taken.
 			if f := &m.failover; m.hasOrdered(r) && f.promoted == r && c.now.Mono-m.shard.toldAt < raisePatience {
-				f.sentAt = c.now.Mono
+				f.restartPromotionWait(c.now.Mono)
 				c.touch(&m.node)
 			}
 		}
@@ -193,20 +200,6 @@ func (c *Core) confirmOwner(m *master, r *replica, epoch uint64) {
 // node-timeouts for the replicas of one of them, so that earlier none could be elected.
 func (c *Core) orderPause(rc *redisCluster) time.Duration {
 	return 2*c.outlook(rc).Timeout() + time.Second
-}
-
-// orderedNode takes the answer to that. It proves nothing: a node that says OK may not be
-// elected, and one that refuses may just have been.
-//
-// Rule: CL-35.
-func (c *Core) orderedNode(i *instance, v resp.Value) {
-	if v.Kind != resp.Error {
-		return
-	}
-	c.note(i, "refused CLUSTER FAILOVER", v.Str)
-	if f := &i.of.failover; i.replica != nil && i.replica.promoted && f.state == stateWaitPromotion {
-		f.refused, f.refusedAt = c.words(i.link, v.Str), f.sentAt
-	}
 }
 
 // A node that takes over rises by one above what it has heard. An old master whose epoch

@@ -126,8 +126,7 @@ func (c *Core) restoreRole(rc *redisCluster) {
 	x.moved, x.movedAt = what, now
 	c.logCoded(event.LevelNotice, event.Event{Code: event.LogRoleRestore, Master: m.name, Instance: moves[0].To}, what)
 	c.openReport(m, "failback") // start would give the cause "manual", although no client has asked
-	c.start(m, byHand)
-	m.failover.want = want
+	c.startManual(m, want)
 }
 
 // mend tells nodes where others are that have moved. Only nodes of this cluster are told of

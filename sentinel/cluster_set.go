@@ -23,23 +23,6 @@ func (c *Core) optionsOrRefuse(in Request) (m *master, rc *redisCluster) {
 	return m, nil
 }
 
-// shareOptions gives all shards the options that their cluster has now.
-//
-// Rule: CL-2.
-func (c *Core) shareOptions(rc *redisCluster, login bool) {
-	rc.proto.derive()
-	for _, m := range rc.shards {
-		m.options = rc.shardOptions()
-		m.derive()
-		m.saved = nil
-		if login {
-			c.relogin(m)
-		}
-		c.touchMaster(m)
-	}
-	c.nameShards(rc)
-}
-
 // nameTaken reports whether a master or a cluster may not have a name, as another has it, or
 // one of its shards may.
 func (c *Core) nameTaken(name string) bool {

@@ -78,7 +78,7 @@ func (r *rig) knowSettings() {
 
 // fell is an instance that is down.
 func (r *rig) fell(i *instance) {
-	i.link.markDown(i, true)
+	i.markDown(true)
 	if i.kind != kindPeer {
 		r.c.nodeWentDown(i)
 	}

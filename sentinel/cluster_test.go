@@ -219,9 +219,9 @@ func TestHellosOfShards(t *testing.T) {
 	m := r.c.byName["drx/5461"]
 	require.True(t, r.c.speaks(&m.instance))
 	require.False(t, r.c.speaks(&m.replicas[0].instance))
-	m.link.markDown(&m.instance, true)
+	m.markDown(true)
 	require.True(t, r.c.speaks(&m.replicas[0].instance))
-	m.link.markDown(&m.instance, false)
+	m.markDown(false)
 
 	r.c.receiveHello(fmt.Appendf(nil, "10.0.1.1,26379,%s,0,drx/theirs,10.0.0.5,6379,0", peerID(1)), nil, false)
 	require.NotNil(t, m.findPeer(peerID(1)), "that of the shard whose replica it names")

@@ -206,7 +206,7 @@ func (c *Core) announceNames(names bool) {
 	}
 	c.announceHostnames = names
 	for _, m := range c.masters {
-		m.saved = nil
+		m.invalidateSaved()
 		c.show(m)
 	}
 }

@@ -1,7 +1,6 @@
 package sentinel
 
 import (
-	"slices"
 	"strings"
 	"time"
 
@@ -81,14 +80,6 @@ func (c *Core) forgetReplica(in Request, host string, port []byte, force bool) {
 	}
 }
 
-// removeReplica forgets r, which is none of m any more.
-func (c *Core) removeReplica(m *master, r *replica) {
-	m.replicas = slices.DeleteFunc(m.replicas, func(x *replica) bool { return x == r })
-	c.retire(&r.instance)
-	c.changeMaster(m)
-	c.touch(&m.node)
-}
-
 // forgetSentinel forgets a Sentinel under one master, or with * under all.
 //
 // Rule: G-61.
@@ -151,7 +142,7 @@ func (c *Core) refuseForget(p *peer, force bool) refusal.Reason {
 // Rule: G-62.
 func (c *Core) recallReplicas(m *master) {
 	forgotten := m.forgotten
-	m.forgotten = nil
+	m.clearForgotten()
 	known := len(m.replicas)
 	for _, at := range forgotten {
 		if m.findReplica(at) == nil && !at.Same(m.addr) && len(m.replicas) < maxReplicas {

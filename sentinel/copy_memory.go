@@ -92,14 +92,8 @@ type process struct {
 	fsyncs     health.Fsyncs
 	cannotSave bool
 
-	supervised    bool // its supervisor has registered it
-	isStopping    bool // according to its supervisor
-	stoppingSince time.Duration
-	// filesOutdatedUntil is when its supervisor's report of outdated files expires; 0 = there is none.
-	filesOutdatedUntil time.Duration
-	revision           revisionReport
-	rejections         health.Rejections // while it is the master
-	lastBackup         int64             // Unix seconds, according to its supervisor; 0 = none
+	supervisorReport
+	rejections health.Rejections // while it is the master
 }
 
 // startedUnchecked reports whether i's role and data may come from its start options and files
@@ -134,7 +128,7 @@ func (c *Core) observeProcess(i *instance) {
 		}
 	}
 	if i.kind == kindMaster && in.Role == replication.Master {
-		m.addrIsSeed = false
+		m.confirmAddr()
 	}
 	if in.Loading {
 		p.servingSince = now
@@ -234,9 +228,7 @@ func (c *Core) observeCopy(i *instance) {
 // observeMaster records the replication ID and state of a loaded master.
 func (c *Core) observeMaster(m *master) {
 	memory, in, p := &m.copies, &m.info, &m.process
-	if m.link.failure.RejectsWrites() && m.link.failure.Offset == 0 {
-		m.link.failure.Offset = in.MasterOffset
-	}
+	m.link.noteMasterOffset(in.MasterOffset)
 	origin := bestcopy.Promotion
 	switch {
 	case m.startedUnchecked():
@@ -389,7 +381,7 @@ func (c *Core) historyChanged(m *master) {
 	if m.shard != nil {
 		return // a cluster's nodes keep that state themselves
 	}
-	m.saved = nil
+	m.invalidateSaved()
 	m.copies.saveSeq = c.seq
 	if m.copies.saveAt == 0 {
 		m.copies.saveAt = c.now.Mono + historyDelay
@@ -444,3 +436,52 @@ func (m *master) retireProcess(addr replication.Addr) process {
 	}
 	return p
 }
+
+// observeGroupData notes from a loaded server's INFO whether, as a master, it may get replicas during maintenance.
+//
+// Rule: G-100.
+func (c *Core) observeGroupData(i *instance) {
+	m, p := i.of, &i.process
+	isMaster := i.kind == kindMaster && i.info.Role == replication.Master
+	switch {
+	case i.replica != nil && i.info.Role == replication.Replica && i.info.LinkUp && i.info.ReplID == m.info.ReplID:
+		p.hasGroupData = m.process.hasGroupData // it keeps that through a switchover
+	case p.hasGroupData:
+	case !c.inMaintenance(m):
+		p.hasGroupData = isMaster && m.copies.history.Pending == 0
+	default:
+		p.hasGroupData = m.copies.history.ContainsAll(c.reportedServers(m), max(m.indexOf(i.replica), bestcopy.Master))
+	}
+}
+
+// distrustRestartsSince is for a Sentinel that learns of maintenance late. It may have accepted a
+// restart that its peers did not protect the data from.
+func (c *Core) distrustRestartsSince(m *master, stamp int64) {
+	began := c.now.Mono - time.Duration(max(c.now.Wall-stamp, 0))*time.Millisecond
+	if m.process.startedAt > began {
+		m.eachInstance(func(i *instance) { i.process.hasGroupData = false })
+	}
+}
+
+// observeImport remembers an import across a restart of the master, which erases it from INFO.
+//
+// Rule: G-101.
+func (c *Core) observeImport(i *instance) {
+	m := i.of
+	switch {
+	case i.kind != kindMaster:
+	case i.info.Role == replication.Master, !c.inMaintenance(m):
+		m.copies.wasImporting = false
+	case c.isImporting(m) && !m.mayFollowItsSupervisor():
+		m.copies.wasImporting = true
+	}
+}
+
+// resetCopies forgets what is known about the group's data, for a RESET.
+func (m *master) resetCopies() { m.copies, m.process.unchecked = copyMemory{}, false }
+
+// takeProcessOf keeps what is known about the process of the replica that becomes the master.
+func (m *master) takeProcessOf(r *replica) { m.process = r.process }
+
+// noteServed records a PONG from a master that has loaded its data.
+func (memory *copyMemory) noteServed(now time.Duration) { memory.servedAt = now }

@@ -145,3 +145,6 @@ func (c *Core) reattach(r *replica, reply sendKind, occasion string) bool {
 
 // Reattaching reports whether commands that Stopping has caused still await their replies.
 func (c *Core) Reattaching() bool { return c.reattaching > 0 }
+
+// reattachReply counts a reply that the shutdown waits for.
+func (c *Core) reattachReply() { c.reattaching-- }

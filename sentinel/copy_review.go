@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"gosentinel/internal/rules/bestcopy"
+	"gosentinel/internal/wire/reply"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
@@ -195,4 +197,28 @@ func (c *Core) awaitsRestartCheck(m *master) bool {
 	// Only INFO on the current connection shows which process is running.
 	seenBefore := m.copies.last.RunID != "" && m.infoAt != never
 	return seenBefore && !m.reportedOnThisConnection() || m.process.unchecked || m.copies.comparing
+}
+
+// masterQueryReply notes that the master has replied to a peer's PING with an error. A Sentinel that
+// is partitioned from it would otherwise take it for missing.
+//
+// Rule: D-8.
+func (c *Core) masterQueryReply(p *peer, v resp.Value) {
+	fields := reply.FieldsOf(v.Unfold())
+	sinceReply, sinceValidReply := fields.Number("last-ping-reply"), fields.Number("last-ok-ping-reply")
+	_, hasOtherMaster := c.knowsMasterAs(p)
+	if hasOtherMaster || p.mute() || !fields.Has("s_down") || sinceReply < 0 || sinceReply >= min(sinceValidReply, ms(c.now.Mono)) {
+		return
+	}
+	memory := &p.of.copies
+	memory.peerErrorReplyAt = max(memory.peerErrorReplyAt, c.now.Mono-time.Duration(sinceReply)*time.Millisecond)
+}
+
+func (m *master) forgetRisk(addr replication.Addr) {
+	m.copies.risks = slices.DeleteFunc(m.copies.risks, func(r promotionRisk) bool { return r.addr.Same(addr) })
+}
+
+func (m *master) noteRisk(addr replication.Addr, text string) {
+	m.forgetRisk(addr)
+	m.copies.risks = append(m.copies.risks, promotionRisk{addr, text})
 }

@@ -49,18 +49,14 @@ type Core struct {
 	byName  map[string]*master
 	byAddr  addrIndex
 	names   nameTable
-	conns   map[LinkID]*conn
-	guides  map[LinkID]*guide // the servers that demoted masters replicate from, while they are queried
+	linkTable
+	guides map[LinkID]*guide // the servers that demoted masters replicate from, while they are queried
 
 	stopping    bool // the process is about to exit
 	reattaching int  // replies that the shutdown waits for (D-15)
 
-	clusters   []*redisCluster
-	calls      map[LinkID]*redisCluster // connections to seeds
-	peerLink   map[string]*link         // the link to a peer by run id (B-121)
-	lastLink   LinkID
-	linked     int           // connections that there should be
-	unseenTold time.Duration // when it was last said that one cannot be tried; never
+	clusters []*redisCluster
+	calls    map[LinkID]*redisCluster // connections to seeds
 
 	deadlines deadlines.Heap[node]
 	work      []node
@@ -70,35 +66,21 @@ type Core struct {
 	visits    uint64 // nodes that acted, for tests of how cost grows
 
 	access      Access
-	accessKnown bool             // an Access input has arrived
-	certificate Certificate      // zero without TLS
-	lacksAcks   bool             // the system has no evidence for unreachable-after
-	hostProbes  map[LinkID]*link // each with the link whose host it tests
+	accessKnown bool        // an Access input has arrived
+	certificate Certificate // zero without TLS
+	lacksAcks   bool        // the system has no evidence for unreachable-after
 
 	proxies []ProxyService
 
-	lastTick  time.Duration
-	lateTick  time.Duration // no ping clock counts from before: a stall that meant TILT, or sleep; never
-	stalled   time.Duration // the sum of our own stalls, in which ping clocks stood still
-	stalledAt time.Duration // when the last of them ended
-	tilt      bool
-	tiltAt    time.Duration
-	tilts     int // that began since the start, or began anew
+	tiltState
 
-	seq         Seq // of the last change of durable state
-	durableSeq  Seq // all writes up to here have returned well, or are carried on without
-	requiredSeq Seq // of the last change for which effects wait; see changeAdvisory
-	dirty       bool
-	saveError   string
+	durability
 	// toldEpochs: that no epochs are left has been logged.
-	toldEpochs           bool
-	votingSuspended      votingSuspension
-	slowDisk             bool // the last write failed or took long (E-14)
-	disk                 disk
-	waiting              []waiting
-	admission            admission
-	voteReplyGates       []*link   // peers whose answers wait for a write
-	awaitingVoteRequests []*master // those that wait for what such a peer has asked
+	toldEpochs      bool
+	votingSuspended votingSuspension
+	disk            disk
+	admission       admission
+	voteGates
 
 	leases     map[string]*leases // by name of their master (P-27)
 	bootLeases time.Duration      // when those of a former life are over; never = there were none (P-25)
@@ -133,21 +115,17 @@ func New(now Stamp, boot conf.State, seed uint64) (*Core, error) {
 		params:            periods.Default(),
 		epoch:             quorum.Epoch(boot.CurrentEpoch),
 		byName:            map[string]*master{},
-		conns:             map[LinkID]*conn{},
 		guides:            map[LinkID]*guide{},
 		calls:             map[LinkID]*redisCluster{},
-		hostProbes:        map[LinkID]*link{},
 		leases:            map[string]*leases{},
 		bootLeases:        never,
-		peerLink:          map[string]*link{},
-		lastTick:          now.Mono,
-		lateTick:          never,
+		tiltState:         tiltState{lastTick: now.Mono, lateTick: never},
 		movedAt:           never,
 		ownIPs:            map[string]bool{},
 		clone:             clone{heardAt: never, toldAt: never},
 		votingSuspended:   votingSuspension{until: never},
 		disk:              disk{began: never},
-		unseenTold:        never,
+		linkTable:         newLinkTable(),
 	}
 	c.general.Masters, c.general.Clusters = nil, nil
 	if boot.Leases {
@@ -212,8 +190,7 @@ func (c *Core) Step(now Stamp, in Input) []Effect {
 	c.checkStall()
 	switch in := in.(type) {
 	case Tick:
-		// No other input moves it: TILT is told by Ticks that come late, whatever comes between them.
-		c.lastTick = now.Mono
+		c.noteTick()
 		c.endClone()
 	case LinkUp:
 		c.linkUp(in)
@@ -364,30 +341,6 @@ func (c *Core) put(e Effect) {
 // outKept is how many effects of a large step are not given back at once.
 const outKept = 1024
 
-// change marks the durable state as changed by this step.
-func (c *Core) change() {
-	c.changeAdvisory()
-	c.requiredSeq = c.seq
-}
-
-// changeAdvisory starts a write for which nothing waits, because no vote or lease depends on it.
-//
-// Rule: R-8.
-func (c *Core) changeAdvisory() {
-	if !c.dirty {
-		c.dirty = true
-		c.seq++
-		invariant.That(c.seq > c.durableSeq, "E-40", "the new change is already marked as durable")
-		c.writeBegins()
-	}
-}
-
-// changeMaster is change, for what the file holds of m.
-func (c *Core) changeMaster(m *master) {
-	m.saved = nil
-	c.change()
-}
-
 // finish closes a step: Persist goes first.
 func (c *Core) finish() []Effect {
 	if c.dirty && len(c.out) == 0 {
@@ -398,8 +351,7 @@ func (c *Core) finish() []Effect {
 		c.out = nil
 	}
 	if c.dirty {
-		c.dirty = false
-		out[0] = Effect{Action: Persist{Seq: c.seq}}
+		out[0] = c.takePersist()
 		return out
 	}
 	return out[min(1, len(out)):]

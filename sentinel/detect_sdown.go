@@ -7,6 +7,19 @@ import (
 	"gosentinel/sentinel/event"
 )
 
+// sdownState is this Sentinel's own verdict on whether an instance is down.
+type sdownState struct {
+	sdown      bool
+	sdownSince time.Duration // start of the last SDOWN, even when it is over; never = none
+	killSent   bool          // SCRIPT KILL was sent in this SDOWN (B-305)
+}
+
+// rebootState tracks a restarted master until it replies with PONG.
+type rebootState struct {
+	rebooted   bool // its run id changed and it has not said PONG since (B-313)
+	rebootedAt time.Duration
+}
+
 // downTime is when i is subjectively down as things stand, farAway if it is well.
 //
 // Rule: B-311, B-413, D-10, G-52, G-54, CL-3.
@@ -52,7 +65,7 @@ func (c *Core) judgeDown(i *instance) {
 	if down == i.sdown {
 		return
 	}
-	i.link.markDown(i, down)
+	i.markDown(down)
 	c.touch(i.link) // how soon it is dialled again depends on it (G-52)
 	if down {
 		i.sdownSince = c.now.Mono
@@ -95,5 +108,45 @@ func (c *Core) masterWentDown(m *master) {
 	for _, r := range m.replicas {
 		r.infoPoll.request()
 		c.touch(&r.instance)
+	}
+}
+
+// markDown sets the SDOWN flag and keeps the link's count of such users current.
+func (i *instance) markDown(down bool) {
+	if i.sdown != down {
+		i.sdown = down
+		i.link.countDown(down)
+	}
+}
+
+// clearDown ends SDOWN and ODOWN without events, for a RESET. Their start times are kept.
+func (m *master) clearDown() {
+	m.markDown(false)
+	m.odown, m.rebooted, m.killSent = false, false, false
+}
+
+// resetDown forgets all outages of the previous address after a switch. The caller replaces the
+// link, so its count is not updated.
+func (m *master) resetDown() {
+	m.sdownState, m.odownState = sdownState{sdownSince: never}, odownState{odownSince: never}
+	m.endReboot()
+}
+
+// noteReboot records a new run ID of the master, if master-reboot-down-after-period is set.
+func (m *master) noteReboot(now time.Duration) {
+	if m.rebootDownAfter != 0 {
+		m.rebooted, m.rebootedAt = true, now
+	}
+}
+
+func (s *rebootState) endReboot() { s.rebooted = false }
+
+// killBusyScript sends SCRIPT KILL, once per SDOWN, to a server that replies with BUSY.
+//
+// Rule: B-305.
+func (c *Core) killBusyScript(l *link) {
+	if i := l.users[0]; i.kind != kindPeer && i.sdown && !i.killSent {
+		i.killSent = true
+		c.sendNow(&l.cmd, pending{}, []string{l.word("SCRIPT"), "KILL"})
 	}
 }

@@ -62,27 +62,22 @@ func (c *Core) checkWallClock(from Stamp, in Input) {
 // Rule: B-320, E-34, E-50, S-4.
 func (c *Core) age(d time.Duration) {
 	d = min(d, 365*24*time.Hour) // as old as it needs to be
-	back := func(at *time.Duration) {
-		if *at > never/2 {
-			*at -= d
-		}
-	}
 	for _, cn := range c.conns { // any order: each for itself
 		cn.pending.age(d)
 	}
 	for _, m := range c.masters {
 		m.eachInstance(func(i *instance) {
 			c.watchPublish(i.link)
-			back(&i.infoAt)
+			i.ageInfo(d)
 			if i.kind != kindPeer && (m.sdown || m.failover.state != stateNone) {
 				i.infoPoll.request()
 			}
 			c.touch(i)
 		})
 		for _, p := range m.peers {
-			back(&p.answeredAt)
-			back(&p.heardAt)
-			back(&p.voteReply.sentAt)
+			p.answeredAt = backdated(p.answeredAt, d)
+			p.ageHello(d)
+			p.voteReply.sentAt = backdated(p.voteReply.sentAt, d)
 			p.askedAt = never
 		}
 		if s := m.failover.state; (s == stateWaitStart || s == stateSelectSlave) && d > m.timing(c).Limit() {
@@ -90,4 +85,12 @@ func (c *Core) age(d time.Duration) {
 		}
 		c.touch(&m.node)
 	}
+}
+
+// backdated returns a time that is d earlier. It leaves never unchanged.
+func backdated(at, d time.Duration) time.Duration {
+	if at > never/2 {
+		return at - d
+	}
+	return at
 }

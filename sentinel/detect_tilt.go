@@ -16,6 +16,17 @@ import (
 // anybody down.
 const stallMin = 150 * time.Millisecond
 
+// tiltState tracks this process's own stalls, and the TILT mode that a long one starts.
+type tiltState struct {
+	lastTick  time.Duration
+	lateTick  time.Duration // no ping clock counts from before: a stall that meant TILT, or sleep; never
+	stalled   time.Duration // the sum of our own stalls, in which ping clocks stood still
+	stalledAt time.Duration // when the last of them ended
+	tilt      bool
+	tiltAt    time.Duration
+	tilts     int // that began since the start, or began anew
+}
+
 // checkStall looks, before anything else in a step, how late the loop is.
 //
 // Rule: B-801, R-9, R-18.
@@ -56,21 +67,6 @@ func (c *Core) enterTilt(why string) {
 	c.logLine(event.LevelWarning, "TILT because "+why)
 }
 
-// postponed lets a manual failover that waits for its votes begin at the end of
-// a TILT, in which nobody could be asked for one.
-//
-// Rule: B-740, B-803, E-61, E-63.
-func (c *Core) postponed(m *master) {
-	f := &m.failover
-	if !f.kind.waitsOutTilt() || f.state != stateWaitStart {
-		return
-	}
-	f.startedAt = c.now.Mono
-	for _, r := range m.replicas {
-		r.infoPoll.request()
-	}
-}
-
 // touchAll makes every instance and master act in this step; only for changes
 // that concern all of them.
 func (c *Core) touchAll() {
@@ -79,3 +75,7 @@ func (c *Core) touchAll() {
 		c.touch(&m.node)
 	}
 }
+
+// noteTick records a Tick. Other inputs do not count, because a late Tick causes TILT whatever
+// has arrived since the previous one.
+func (c *Core) noteTick() { c.lastTick = c.now.Mono }

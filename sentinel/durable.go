@@ -4,8 +4,20 @@ import (
 	"slices"
 
 	"gosentinel/conf"
+	"gosentinel/internal/base/invariant"
 	"gosentinel/replication"
 )
+
+// durability tracks which changes of the state file have been written.
+type durability struct {
+	seq         Seq // of the last change of durable state
+	durableSeq  Seq // all writes up to here have returned well, or are carried on without
+	requiredSeq Seq // of the last change for which effects wait; see changeAdvisory
+	dirty       bool
+	saveError   string
+	slowDisk    bool // the last write failed or took long (E-14)
+	waiting     []waiting
+}
 
 // Durable is the state to write now, and the Seq that it covers. Masters that
 // did not change since the last call are shared with it, immutable: the cost is
@@ -90,3 +102,36 @@ func (c *Core) record(m *master) *conf.Master {
 func (c *Core) endpoint(a replication.Addr) conf.Endpoint {
 	return conf.Endpoint{Host: a.Shown(c.announceHostnames), Port: a.Port}
 }
+
+// change marks the durable state as changed by this step.
+func (c *Core) change() {
+	c.changeAdvisory()
+	c.requiredSeq = c.seq
+}
+
+// changeAdvisory starts a write for which nothing waits, because no vote or lease depends on it.
+//
+// Rule: R-8.
+func (c *Core) changeAdvisory() {
+	if !c.dirty {
+		c.dirty = true
+		c.seq++
+		invariant.That(c.seq > c.durableSeq, "E-40", "the new change is already marked as durable")
+		c.writeBegins()
+	}
+}
+
+// changeMaster is change, for what the file holds of m.
+func (c *Core) changeMaster(m *master) {
+	m.saved = nil
+	c.change()
+}
+
+// takePersist returns the effect that writes the changes of this step.
+func (d *durability) takePersist() Effect {
+	d.dirty = false
+	return Effect{Action: Persist{Seq: d.seq}}
+}
+
+// invalidateSaved makes the next write rebuild the record of m. It does not start a write.
+func (m *master) invalidateSaved() { m.saved = nil }

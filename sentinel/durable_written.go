@@ -76,3 +76,8 @@ func (c *Core) persisted(in Persisted) {
 	c.waiting = rest
 	c.openVoteReplyGates()
 }
+
+// awaitWrite has m looked at again when what just changed is on disk.
+func (c *Core) awaitWrite(m *master) {
+	c.waiting = append(c.waiting, waiting{c.seq, m, m.ballot.Epoch})
+}

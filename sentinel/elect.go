@@ -36,6 +36,12 @@ type election struct {
 	awaitsVoteRequests bool          // that waits for the answers to a better placed peer to leave
 }
 
+// candidacy is the part of a failover that its election records.
+type candidacy struct {
+	voteSeq Seq // the write that settles our own vote
+	voters  int // most voters known at any moment of it (E-18)
+}
+
 func (e *election) reset() {
 	*e = election{lastAttempt: never, pauseUntil: never, told: never, startAt: farAway, changedAt: never, sparedAt: never}
 }
@@ -236,7 +242,7 @@ func (c *Core) start(m *master, kind failoverKind) {
 	if !m.sdown {
 		c.snapshotFollowers(m)
 	}
-	m.failover = failover{state: stateWaitStart, epoch: epoch, startedAt: c.now.Mono, stateSince: c.now.Mono, kind: kind}
+	m.failover.begin(kind, epoch, c.now.Mono)
 	c.sayEpoch(event.NewEpoch, epoch, m)
 	c.event(event.TryFailover, &m.instance, "")
 	c.standForVotes(m)
@@ -252,8 +258,7 @@ func (c *Core) standForVotes(m *master) {
 	f.voteSeq = c.seq
 	c.recordVote(m, c.self(), f.epoch)
 	for _, p := range m.peers {
-		p.voteReply = voteReply{asked: never, sentAt: never, withheldSince: never, retryAt: never}
-		p.askedAt = never
+		p.peerOpinion.startElection()
 	}
 	for _, r := range m.replicas {
 		c.touch(&r.instance)
@@ -275,11 +280,6 @@ type waiting struct {
 	seq   Seq
 	m     *master
 	epoch quorum.Epoch // of the vote for it then
-}
-
-// awaitWrite has m looked at again when what just changed is on disk.
-func (c *Core) awaitWrite(m *master) {
-	c.waiting = append(c.waiting, waiting{c.seq, m, m.ballot.Epoch})
 }
 
 // ownVoteCounts reports whether our own vote is on disk, and nobody counts any more on
@@ -429,7 +429,8 @@ func (c *Core) attemptFailed(m *master, pause time.Duration) {
 		pause = min(pause, c.orderPause(m.shard.of))
 	}
 	if m.wantsSync() {
-		pause, m.sync.retryAt = min(pause, syncRetry), max(m.sync.retryAt, c.now.Mono+syncRetry)
+		pause = min(pause, syncRetry)
+		m.sync.postponeRetry(c.now.Mono)
 	}
 	e.pauseUntil, e.long = c.now.Mono+pause, true
 	// Only one that becomes eligible after this cuts the pause: none of these could be promoted.
@@ -463,25 +464,4 @@ func (c *Core) shortenPause(m *master) {
 		e.pauseUntil = min(e.pauseUntil, c.now.Mono+time.Second<<min(e.shortened, 10))
 		e.shortened++
 	}
-}
-
-// clearAttempt forgets an own attempt, and what it was asking.
-func (c *Core) clearAttempt(m *master) {
-	c.endAck(m)
-	m.failover = failover{}
-	c.touch(&m.instance) // it may be sent hellos again (G-17)
-	c.touchOthers(m)
-}
-
-// endAttempt clears an own attempt without a word; its events are the caller's.
-//
-// Rule: B-702, B-704.
-func (c *Core) endAttempt(m *master) {
-	for _, r := range m.replicas {
-		r.promoted, r.tried = false, false
-		r.reconf = reconfNone
-		c.touch(&r.instance)
-	}
-	c.clearAttempt(m)
-	c.touch(&m.node)
 }

@@ -3,6 +3,7 @@ package sentinel
 import (
 	"time"
 
+	"gosentinel/conf"
 	"gosentinel/internal/base/invariant"
 	"gosentinel/quorum"
 	"gosentinel/sentinel/event"
@@ -107,9 +108,19 @@ func (c *Core) newConfiguration(m *master, epoch quorum.Epoch) {
 	invariant.That(epoch > m.configEpoch, "E-60", "new config epoch of %s is %d, not above the previous %d", m.name, epoch, m.configEpoch)
 	invariant.That(epoch <= c.epoch, "S-5", "new config epoch of %s is %d, above the current epoch %d", m.name, epoch, c.epoch)
 	m.configEpoch = epoch
-	m.addrIsSeed = false
+	m.confirmAddr()
 	if m.wantsSync() {
 		c.syncChanged(m)
 	}
 	c.changeMaster(m)
+}
+
+// loadEpochs restores the config epoch and the last vote from the state file.
+func (c *Core) loadEpochs(m *master, f *conf.Master) {
+	m.configEpoch = quorum.Epoch(f.ConfigEpoch)
+	// Without the line the ballot stays at the current epoch: votes of a former life may be missing
+	// (E-21).
+	if f.HasLeaderEpoch {
+		m.ballot = quorum.Restore(c.now.Mono, quorum.Epoch(f.LeaderEpoch), f.LeaderEpoch > f.ConfigEpoch)
+	}
 }

@@ -141,3 +141,11 @@ func (c *Core) acknowledge(in Request) {
 	c.forward(w, m, in, forwarded{kind: deliverAck})
 	c.awaitAcks(w)
 }
+
+// uncountLastSwitch exempts the last switch from the failover limit.
+func (m *master) uncountLastSwitch() {
+	m.switches = slices.DeleteFunc(m.switches, func(at time.Duration) bool { return at == m.switched.at })
+}
+
+// forgetSwitches exempts all past switches from the failover limit.
+func (m *master) forgetSwitches() { m.switches = nil }

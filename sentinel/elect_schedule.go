@@ -13,9 +13,7 @@ import (
 //
 // Rule: E-10.
 func (c *Core) planElection(m *master) time.Duration {
-	if m.disputed != never && !m.stillDisputed() {
-		m.disputed = never
-	}
+	m.endSettledDispute()
 	need := c.electionNeed(m)
 	if need.purpose == quorum.NoElection {
 		return farAway // this spares a healthy group the facts

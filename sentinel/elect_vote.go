@@ -40,7 +40,7 @@ func (c *Core) vote(m *master, epoch quorum.Epoch, candidate quorum.RunID) {
 		}
 	case quorum.Stale:
 		if p != nil {
-			p.helloNow = true
+			p.requestHello()
 			c.touch(&p.instance)
 		}
 	case quorum.Cast:
@@ -59,7 +59,7 @@ func (c *Core) vote(m *master, epoch quorum.Epoch, candidate quorum.RunID) {
 //
 // Rule: M-56.
 func (c *Core) recordVote(m *master, candidate quorum.RunID, epoch quorum.Epoch) {
-	m.addrIsSeed = false
+	m.confirmAddr()
 	c.sayVote(m, candidate, epoch)
 }
 

@@ -148,3 +148,24 @@ func (c *Core) runReconfigScript(m *master, role string, from, to endpointText) 
 }
 
 func equalFold(a, b string) bool { return strings.EqualFold(a, b) }
+
+// saySwitchHeard is recordAndSaySwitch, for an address that a peer announces, which is
+// durable there. A switch of ours that has not been written yet is told no
+// more: to clients it has not happened.
+//
+// Rule: B-730, E-40.
+func (c *Core) saySwitchHeard(m *master, to endpointText) {
+	from, _ := c.toldLast(m)
+	c.sayAddress(event.SwitchMasterHeard, m, from, to)
+}
+
+// recordAndSaySwitch tells that clients have to go elsewhere.
+//
+// Rule: B-730.
+func (c *Core) recordAndSaySwitch(m *master, from, to endpointText) {
+	// Until the write is done clients know the address before, and not that of a switch they never
+	// saw.
+	m.view.from, _ = c.toldLast(m)
+	m.view.seq = c.requiredSeq
+	c.sayAddress(event.SwitchMaster, m, from, to)
+}

@@ -80,7 +80,7 @@ func (c *Core) stepFailback(m *master) {
 	// A hold from 0.6.0 names no process, so it lasts until the next restart from now.
 	if hold := m.failbackHold(); hold.Epoch != 0 && len(hold.RunIDs) == 0 && c.failbackTarget(m) != nil {
 		m.holdPresentServers(hold.Epoch)
-		m.saved = nil
+		m.invalidateSaved()
 		c.changeAdvisory()
 	}
 	target := c.dueFailback(m)
@@ -193,7 +193,7 @@ func (c *Core) startFailback(p *preparation, obstacle refusal.Reason) {
 	by, _ := c.outranksMaster(target)
 	c.logCoded(event.LevelNotice, event.Event{Code: event.LogFailback, Master: m.name},
 		fmt.Sprintf("Starting a failback of '%s' to %s, which ranks above the master by %s", m.name, target.name, by))
-	p.want.timeout = p.usualTimeout(target)
+	p.useUsualTimeout(target)
 	c.startRequested(m, p.want)
 	m.openReport.Cause = "failback"
 }
@@ -252,7 +252,7 @@ func (c *Core) failbackReply(p *peer, v resp.Value) {
 	m.failback.attempts = max(m.failback.attempts, int(min(fields.Number(failbackAttemptsField), failback.MaxAttempts)))
 	if led, _ := hello.ParseEpoch(fields[failbackEpochField]); led == epoch && m.failback.epoch != epoch {
 		m.failback.epoch = epoch
-		m.switches = slices.DeleteFunc(m.switches, func(at time.Duration) bool { return at == m.switched.at })
+		m.uncountLastSwitch()
 	}
 	if hold.Epoch > m.failbackHold().Epoch {
 		m.options.FailbackHold = hold.String()

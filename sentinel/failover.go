@@ -38,8 +38,7 @@ type failover struct {
 	epoch      quorum.Epoch  // failover_epoch
 	startedAt  time.Duration // failover_start
 	stateSince time.Duration // state_change
-	voteSeq    Seq           // the write that settles our own vote
-	voters     int           // most voters known at any moment of it (E-18)
+	candidacy
 
 	kind   failoverKind
 	want   failoverRequest // what was asked for, if it is by hand
@@ -64,12 +63,11 @@ type failover struct {
 	refused   string        // the error that SLAVEOF NO ONE alone was answered with …
 	refusedAt time.Duration // … and when that was sent
 
-	tookOver     bool        // a node was told to take over without a vote of its cluster (CL-35)
-	switchesNode bool        // the master of a shard is up, and hands over itself (CL-40)
-	handing      handingOver // how far its master has come that was asked to hand over
-	demoteLater  bool        // the old master is demoted once a majority has the record
-	sync         syncAttempt // what the leader has found out in synchronous mode
-	catchUp      catchUp     // the wait for the candidate of a planned failover (G-27)
+	shardAttempt
+	handing     handingOver // how far its master has come that was asked to hand over
+	demoteLater bool        // the old master is demoted once a majority has the record
+	sync        syncAttempt // what the leader has found out in synchronous mode
+	catchUp     catchUp     // the wait for the candidate of a planned failover (G-27)
 }
 
 // wantsVotes reports whether this attempt needs votes, or fresh ones.
@@ -175,7 +173,7 @@ func (c *Core) elected(m *master) {
 	invariant.That(c.ownVoteCounts(m), "S-3", "leader in epoch %d before its own vote is on disk", f.epoch)
 	invariant.That(f.forced || m.votes() >= m.need(), "S-4", "leader in epoch %d with %d of the %d votes needed", f.epoch, m.votes(), m.need())
 	// Silence is waited for longer after each lost election; this one is won.
-	m.election.lost = 0
+	m.election.noteWon()
 	f.electedAt = c.now.Mono
 	c.counts.ElectionsWon++
 	c.event(event.ElectedLeader, &m.instance, "")
@@ -270,7 +268,7 @@ func (c *Core) confirmLeadOrAbort(m *master) bool {
 		c.event(event.FailoverAbortNotElected, &m.instance, "")
 		c.endAttempt(m)
 		// Another was first. That is no failure of ours, and costs no pause and no rank.
-		m.election.pauseUntil, m.election.long = c.now.Mono, false
+		m.election.pauseBriefly(c.now.Mono)
 	case expired:
 		c.outOfTime(m)
 	}
@@ -284,7 +282,7 @@ func (c *Core) outOfTime(m *master) {
 	c.event(event.FailoverAbortNotElected, &m.instance, "")
 	c.endAttempt(m)
 	c.markFailed(m, c.self())
-	m.election.pauseUntil, m.election.long = c.now.Mono+time.Second, false
+	m.election.pauseBriefly(c.now.Mono + time.Second)
 }
 
 // A master that answers now and then, each time just before it would be replaced,
@@ -324,18 +322,13 @@ func (c *Core) recovered(m *master) bool {
 //
 // Rule: E-34.
 func (c *Core) spare(m *master) {
-	e := &m.election
 	invariant.That(m.failover.promoted == nil, "E-34", "aborting the failover of %s while a replica is being promoted", m.name)
 	c.logCoded(event.LevelWarning, event.Event{Code: event.LogMasterRecovered, Master: m.name}, "Failover of '"+m.name+"' aborted: the master is responding again")
 	c.event(event.FailoverAbortNotElected, &m.instance, "")
 	c.withdrawPromotions(m)
 	c.endAttempt(m)
 	// The span counts from the first of the three, so that a master that flaps is replaced in it.
-	if c.now.Mono > e.sparedAt+m.timing(c).AttemptGap() {
-		e.spared, e.sparedAt = 0, c.now.Mono
-	}
-	e.spared++
-	e.outageOver()
+	c.noteRecovery(m)
 }
 
 // choose marks r for promotion.
@@ -451,7 +444,7 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 	}
 	if f.kind.coordinates() || f.handing.saving {
 		c.logLine(event.LevelNotice, fmt.Sprintf("Coordinated failover of '%s': switchover completed in %d ms", m.name, ms(c.now.Mono-f.handing.since)))
-		m.info.Failover, m.infoAnew = replication.NoFailover, true // there is nothing to be ended before it is told to follow (G-35)
+		m.assumeHandoverEnded() // there is nothing to be ended before it is told to follow (G-35)
 	}
 	c.tookOver(m, r)
 	m.copies.history.Observe(&r.info, bestcopy.Promotion)

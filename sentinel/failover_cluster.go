@@ -3,6 +3,7 @@ package sentinel
 import (
 	"time"
 
+	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel/event"
 )
 
@@ -79,4 +80,18 @@ func (c *Core) tellNode(i *instance) {
 		c.logLine(event.LevelWarning, i.describe(c)+" is a Redis Cluster node: "+what)
 	}
 	i.node = i.isNode()
+}
+
+// orderedNode takes the answer to that. It proves nothing: a node that says OK may not be
+// elected, and one that refuses may just have been.
+//
+// Rule: CL-35.
+func (c *Core) orderedNode(i *instance, v resp.Value) {
+	if v.Kind != resp.Error {
+		return
+	}
+	c.note(i, "refused CLUSTER FAILOVER", v.Str)
+	if f := &i.of.failover; i.replica != nil && i.replica.promoted && f.state == stateWaitPromotion {
+		f.refused, f.refusedAt = c.words(i.link, v.Str), f.sentAt
+	}
 }

@@ -171,3 +171,13 @@ func (i *instance) claimsBetter(o *instance) bool {
 	}
 	return replication.Join(i.addr.Host, i.addr.Port) < replication.Join(o.addr.Host, o.addr.Port)
 }
+
+// endSettledDispute ends the dispute once no peer announces a conflicting address.
+func (m *master) endSettledDispute() {
+	if m.disputed != never && !m.stillDisputed() {
+		m.disputed = never
+	}
+}
+
+// endDispute records that the peer agrees on the master's address.
+func (p *peer) endDispute() { p.disputeAt = never }

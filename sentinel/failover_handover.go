@@ -20,6 +20,14 @@ import (
 //
 // Rule: G-30, E-82.
 
+// handoverState tracks a master that runs a FAILOVER command or is being made a master again.
+type handoverState struct {
+	handing      replication.FailoverState // of a FAILOVER of its own …
+	handingSince time.Duration             // … since then
+	abortedAt    time.Duration             // when it was told to end one, while it has not said that it has; never = it has
+	reinstated   bool                      // it was told to be a master again, and has not said so yet
+}
+
 // successor is the replica that has taken m's place, nil if there is none.
 //
 // Rule: G-30, E-82.
@@ -78,8 +86,7 @@ func (c *Core) hearEcho(master []byte, from *instance) {
 	if from == nil || from.kind != kindMaster || from.name != string(master) {
 		return
 	}
-	if from.echoes > 0 {
-		from.echoes--
+	if from.takeEcho() {
 		return
 	}
 	if from.role == replication.Master && c.now.Mono-from.infoAsked > tickEvery {
@@ -231,7 +238,7 @@ func (c *Core) endStuck(m *master) bool {
 	c.unpause(&m.instance) // a Valkey leader that died has paused it for failover-timeout (G-37)
 	c.event(event.FailoverAbortSlaveTimeout, &m.instance, "")
 	c.endAttempt(m)
-	m.election.pauseUntil, m.election.long = c.now.Mono+time.Second, false
+	m.election.pauseBriefly(c.now.Mono + time.Second)
 	return true
 }
 
@@ -254,5 +261,20 @@ func (c *Core) selectSuccessor(m *master) {
 	c.event(event.FailoverAbortNoGoodSlave, &m.instance, "")
 	c.endAttempt(m)
 	// No try of ours has failed, only a sign was not confirmed: so a second, not 2·ft (E-82).
-	m.election.pauseUntil, m.election.long = c.now.Mono+time.Second, false
+	m.election.pauseBriefly(c.now.Mono + time.Second)
+}
+
+// observeHandover records the master_failover_state of an INFO reply.
+func (s *handoverState) observeHandover(state replication.FailoverState, now time.Duration) {
+	if state != s.handing {
+		s.handing, s.handingSince = state, now
+	}
+}
+
+// confirmReinstated ends the outage when a master that was promoted again reports that role.
+func (m *master) confirmReinstated() {
+	if m.reinstated {
+		m.reinstated = false
+		m.election.outageOver()
+	}
 }

@@ -65,7 +65,7 @@ func (c *Core) countManual(m *master) {
 	// (S-2).
 	case !c.ownVoteCounts(m):
 	case !silent || c.now.Mono >= c.forceTime(m):
-		m.election.lost++
+		m.election.noteLost()
 		switch {
 		case f.kind.coordinates():
 			c.abortUnelected(m, "", "Coordinated failover of '"+m.name+"' aborted: not enough votes")

@@ -139,8 +139,7 @@ func (c *Core) queryAside(m *master, to replication.Addr, round int) *guide {
 //
 // Rule: B-113.
 func (c *Core) callAside(i *instance, to replication.Addr, suffix string, d Dial) LinkID {
-	c.lastLink++
-	d.Link, d.Addr = c.lastLink, to.WithAlias("")
+	d.Link, d.Addr = c.nextLinkID(), to.WithAlias("")
 	c.emitNow(d)
 	if auth := c.credentials(i); auth != nil {
 		c.emitNow(&Send{Link: d.Link, Cmds: [][]string{append([]string{i.of.rename("AUTH")}, auth...)}, Secret: true})

@@ -26,6 +26,13 @@ type order struct {
 	unpause bool             // CLIENT UNPAUSE follows once the clients are disconnected (G-24)
 }
 
+// orderState records how a server has refused commands that change its role.
+type orderState struct {
+	noted    string // the last refusal of an order that was logged, and when
+	notedAt  time.Duration
+	stepwise bool // it refused a role-change transaction, so it gets SLAVEOF alone from now on (E-52)
+}
+
 func (o *order) promotes() bool { return o.to.Host == "" }
 
 // commands are the transaction.

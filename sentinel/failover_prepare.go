@@ -267,3 +267,6 @@ func (c *Core) dryRunReply(p *preparation, target *replica, bad, obstacle refusa
 	}
 	return lines
 }
+
+// useUsualTimeout sets the timeout of a request that has none of its own.
+func (p *preparation) useUsualTimeout(target *replica) { p.want.timeout = p.usualTimeout(target) }

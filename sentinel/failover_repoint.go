@@ -16,6 +16,12 @@ import (
 // Rule: E-56, R-15.
 const reconfWait = time.Second
 
+// repointState covers the replicas that still followed the old master when a failover ended.
+type repointState struct {
+	restUntil time.Duration // until when we re-point what our last failover has left; never = there is nothing (E-56)
+	restFrom  replication.Addr
+}
+
 // reconfigure points the other replicas to the new master, a few at a time,
 // and ends the failover when all have followed, or after reconfWait. The rest
 // is done after the switch.
@@ -288,7 +294,7 @@ func (c *Core) finishFailover(m *master, promotedDown bool) {
 	}
 	// It was told already; +convert-to-slave comes when it says so.
 	if r := m.findReplica(old); demoted && r != nil {
-		r.demoting, r.demotedAt = true, c.now.Mono
+		r.awaitDemotion(c.now.Mono)
 	}
 	for _, was := range replicas {
 		// With a master that is down there is nothing to go on with: its own failover points all anew.
@@ -298,3 +304,5 @@ func (c *Core) finishFailover(m *master, promotedDown bool) {
 		}
 	}
 }
+
+func (r *repointState) reset() { r.restUntil = never }

@@ -9,27 +9,6 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// recordAndSaySwitch tells that clients have to go elsewhere.
-//
-// Rule: B-730.
-func (c *Core) recordAndSaySwitch(m *master, from, to endpointText) {
-	// Until the write is done clients know the address before, and not that of a switch they never
-	// saw.
-	m.view.from, _ = c.toldLast(m)
-	m.view.seq = c.requiredSeq
-	c.sayAddress(event.SwitchMaster, m, from, to)
-}
-
-// saySwitchHeard is recordAndSaySwitch, for an address that a peer announces, which is
-// durable there. A switch of ours that has not been written yet is told no
-// more: to clients it has not happened.
-//
-// Rule: B-730, E-40.
-func (c *Core) saySwitchHeard(m *master, to endpointText) {
-	from, _ := c.toldLast(m)
-	c.sayAddress(event.SwitchMasterHeard, m, from, to)
-}
-
 // switchMaster makes addr the master that we watch: its replica takes its
 // place, the old master becomes a replica, all begin anew but for their
 // connections. by is the run id of the peer that announced it, "" for a
@@ -47,8 +26,7 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 	m.noteFormer(old)
 	c.noteSwitch(m)
 	c.notePassed(m, addr)
-	replicas := m.replicas
-	m.replicas = nil
+	replicas := m.takeReplicas()
 	links := map[*replica]*link{}
 	var taken *link
 	var promoted replication.Info
@@ -59,7 +37,8 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 			if taken != nil {
 				c.discard(taken) // that of another name for the same address
 			}
-			taken, m.process = r.link, r.process
+			taken = r.link
+			m.takeProcessOf(r)
 			if r.role == replication.Master { // as a replica it reported the old master's history
 				promoted = r.info
 			}
@@ -70,8 +49,7 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 	}
 	// The address is an index, a name's user and part of each description: they
 	// follow before anything is told.
-	m.addr = addr
-	c.bindName(&m.instance)
+	c.changeAddr(&m.instance, addr)
 	c.reindex(m, old)
 	c.becomeMaster(m, taken, &promoted)
 	m.switched = switched{at: c.now.Mono, wall: status.Moment(c.now.Wall), by: by, count: m.switched.count + 1}
@@ -79,19 +57,17 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 		m.switched.wall = 0
 	}
 	for _, p := range m.peers { // what they said was about the old address (S-4)
-		p.agreedAt = never
-		p.opinionDown, p.answered, p.askedAt, p.askStep = false, false, never, 0
+		p.forgetAgreement()
+		p.peerOpinion.reset()
 	}
 	for _, r := range replicas {
 		if !r.addr.Same(addr) {
-			c.rebuildReplica(m, r.addr, links[r]).inherit(r, c.now.Mono)
+			c.newReplicaFrom(r, links[r])
 		}
 	}
 	if !old.Same(addr) {
 		m.endOlderHold()
-		r := c.rebuildReplica(m, old, oldLink)
-		c.expectStaleClients(r)
-		r.identity, r.record, r.process = identity{member: oldID, masterAt: max(c.now.Mono, 1)}, former, oldProcess
+		c.newDemotedReplica(m, old, oldLink, oldID, former, oldProcess)
 	} else {
 		// The master stays where it is, on the link that becomeMaster has given it: nobody needs
 		// this one.
@@ -128,9 +104,10 @@ func (c *Core) publishSwitch(m *master, by string) {
 	c.touch(&m.node)
 }
 
-// inherit takes over what outlasts a switch. A replica that was tried in vain may still report the
-// master role (E-53), and whatever moves it out of the group continues to do so.
-func (r *replica) inherit(old *replica, now time.Duration) {
+// newReplicaFrom rebuilds a replica with what outlasts a switch. One whose promotion failed may still
+// report the master role (E-53), and whatever moves it out of the group continues to do so.
+func (c *Core) newReplicaFrom(old *replica, l *link) {
+	r, now := c.rebuildReplica(old.of, old.addr, l), c.now.Mono
 	r.unconfirmedPromotion, r.departures, r.stale = old.unconfirmedPromotion, old.departures, old.stale
 	r.stranded, r.clientsKilledAt = old.stranded, old.clientsKilledAt
 	r.identity, r.record, r.process = old.identity, old.record.Switched(min(now, old.interruptedAt)), old.process
@@ -141,8 +118,7 @@ func (r *replica) inherit(old *replica, now time.Duration) {
 // INFO as a master, if it has sent any.
 func (c *Core) becomeMaster(m *master, taken *link, promoted *replication.Info) {
 	i := &m.instance
-	i.sdown, i.killSent, m.odown, m.rebooted = false, false, false, false
-	i.sdownSince, m.odownSince = never, never
+	m.resetDown()
 	// The name voted for was about the old address. The epoch stays: nobody gets a
 	// second vote in it.
 	m.ballot.Forget(true)
@@ -150,17 +126,12 @@ func (c *Core) becomeMaster(m *master, taken *link, promoted *replication.Info) 
 	m.seed = seedEvidence{}
 	c.clearAttempt(m)
 	m.disputed, m.restUntil, m.abortedAt = never, never, never
-	i.runID, i.infoText = "", ""
-	i.info, i.infoAt, i.infoAsked, i.infoNext = unreported(), never, never, never
-	// Its next failover or restart may come before its next INFO (E-55).
-	i.info.ReplID, i.info.ReplID2 = promoted.ReplID, promoted.ReplID2
+	m.resetInfo(c.now.Mono, promoted)
 	c.switchCopies(m, promoted)
-	m.head, m.lagging = replication.Head{}, false
-	i.infoPoll.stopWaiting()
-	i.helloBusy, i.helloNext = false, never
-	i.role, i.roleSince, i.confSince = replication.Master, c.now.Mono, c.now.Mono
+	m.lagState.reset()
+	i.helloState.reset()
 	if taken == nil {
-		i.link = c.newLink(i, m.shard == nil)
+		c.attachNewLink(i)
 	} else {
 		c.adopt(i, taken)
 	}
@@ -173,4 +144,22 @@ func (c *Core) rebuildReplica(m *master, addr replication.Addr, l *link) *replic
 	c.discard(r.link)
 	c.adopt(&r.instance, l)
 	return r
+}
+
+// forgetTime marks the time of the switch as unknown.
+func (s *switched) forgetTime() { s.wall = 0 }
+
+// switched remembers the last change of address.
+type switched struct {
+	at    time.Duration // never = none
+	wall  status.Moment // the system clock at that time; 0 = none
+	by    string        // run id of the peer that announced it, "" = we did
+	count uint32        // how many there were
+}
+
+// newDemotedReplica adds the previous master as a replica, with what was known about it.
+func (c *Core) newDemotedReplica(m *master, addr replication.Addr, l *link, runID string, record replication.Record, p process) {
+	r := c.rebuildReplica(m, addr, l)
+	c.expectStaleClients(r)
+	r.identity, r.record, r.process = identity{member: runID, masterAt: max(c.now.Mono, 1)}, record, p
 }

@@ -91,15 +91,6 @@ func isOutdated(r *bestcopy.Report, limits replication.Limits) bool {
 	return r.Candidate.Unsynced || r.Candidate.LinkDown > limits.MaxLinkDown
 }
 
-func (m *master) forgetRisk(addr replication.Addr) {
-	m.copies.risks = slices.DeleteFunc(m.copies.risks, func(r promotionRisk) bool { return r.addr.Same(addr) })
-}
-
-func (m *master) noteRisk(addr replication.Addr, text string) {
-	m.forgetRisk(addr)
-	m.copies.risks = append(m.copies.risks, promotionRisk{addr, text})
-}
-
 // noteReplacement runs when the server at addr is about to replace m.
 func (c *Core) noteReplacement(m *master, addr replication.Addr) {
 	c.recordRisk(m, addr)

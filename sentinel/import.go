@@ -23,20 +23,6 @@ func (c *Core) isImporting(m *master) bool {
 	return c.sourceOf(&m.instance) == bestcopy.Outside && !membership.Unassigned(&m.info)
 }
 
-// observeImport remembers an import across a restart of the master, which erases it from INFO.
-//
-// Rule: G-101.
-func (c *Core) observeImport(i *instance) {
-	m := i.of
-	switch {
-	case i.kind != kindMaster:
-	case i.info.Role == replication.Master, !c.inMaintenance(m):
-		m.copies.wasImporting = false
-	case c.isImporting(m) && !m.mayFollowItsSupervisor():
-		m.copies.wasImporting = true
-	}
-}
-
 // mayFollowItsSupervisor reports whether m may be getting its backlog after a restart (M-25). That leaves its
 // data and replication ID as they are. An import from the same host counts once its full sync begins.
 func (m *master) mayFollowItsSupervisor() bool {

@@ -162,7 +162,7 @@ func (c *Core) infoReply(i *instance, v resp.Value, sentAt time.Duration) {
 		return
 	}
 	if i.replica != nil && i.of.failover.state == stateWaitPromotion && i.replica.promoted {
-		i.of.failover.polls++
+		i.of.failover.countPoll()
 	}
 	if v.Str != i.infoText || i.infoAnew {
 		i.readInfo(v.Str)
@@ -260,22 +260,20 @@ func (c *Core) learn(i *instance) {
 			if m.shard != nil {
 				m.shard.of.tending.calmSince = never // it may have been too short to be seen
 			}
-			if i.kind == kindMaster && m.rebootDownAfter != 0 {
+			if i.kind == kindMaster {
 				// Its data may be gone, and replicas would copy the emptiness (redis #2087).
-				m.rebooted, m.rebootedAt = true, c.now.Mono
+				m.noteReboot(c.now.Mono)
 			}
 		}
 		i.runID = in.RunID
 	}
 	if i.kind == kindMaster {
-		if in.Failover != m.handing {
-			m.handing, m.handingSince = in.Failover, c.now.Mono
-		}
+		m.observeHandover(in.Failover, c.now.Mono)
 		for _, r := range in.Replicas {
 			c.learnReplica(m, r)
 		}
 		if in.Role == replication.Master {
-			m.forgotten = nil
+			m.clearForgotten()
 		}
 		// The list may have named by IP what is known here by a name.
 		c.mergeReplicas(m)
@@ -344,9 +342,8 @@ func (c *Core) roleChanged(i *instance, role replication.Role) {
 			}
 		}
 	}
-	if i.kind == kindMaster && role == replication.Master && i.of.reinstated {
-		i.of.reinstated = false
-		i.of.election.outageOver()
+	if i.kind == kindMaster && role == replication.Master {
+		i.of.confirmReinstated()
 	}
 	change := event.RoleChangeWrong
 	if role != replication.Unknown && (i.kind == kindMaster) == (role == replication.Master) {

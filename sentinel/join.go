@@ -45,8 +45,8 @@ func (c *Core) learnMaster(m *master, p *peer, addr replication.Addr, h hello.Me
 	c.event(event.ConfigUpdateFrom, &p.instance, "")
 	c.saySwitchHeard(m, endpointText{h.MasterIP, h.MasterPort})
 	c.switchMaster(m, addr, p.runID)
-	m.switched.wall = 0
-	m.switches = nil
+	m.switched.forgetTime()
+	m.forgetSwitches()
 	m.addrIsSeed = false
 	c.dropHeldNotifications(m)
 }
@@ -93,3 +93,9 @@ func (c *Core) dropHeldNotifications(m *master) {
 	c.scripts.DropHeld(m.name)
 	c.touch(&c.scripts)
 }
+
+// loadSeed records whether only the configuration file names the master's address.
+func (m *master) loadSeed(f *conf.Master) { m.addrIsSeed = f.ConfigEpoch == 0 && len(f.Sentinels) == 0 }
+
+// confirmAddr records that the master's address is known from more than the configuration file.
+func (m *master) confirmAddr() { m.addrIsSeed = false }

@@ -18,6 +18,12 @@ const (
 	lagReplyTime = 2 * time.Second
 )
 
+// lagState is what the lag of a master's replicas is measured with.
+type lagState struct {
+	head    replication.Head // what its replicas' lag is measured against
+	lagging bool             // since its last INFO reply, a linked replica was found to lag (O-22)
+}
+
 // observeLag takes the offsets from the INFO reply that has just been read.
 func (c *Core) observeLag(i *instance) {
 	m, notable := i.of, int64(notableLag)
@@ -68,3 +74,5 @@ func (c *Core) lagBytes(r *replica) int64 {
 	}
 	return r.lag.Bytes()
 }
+
+func (s *lagState) reset() { *s = lagState{} }

@@ -376,3 +376,6 @@ func (l *leases) due(c *Core) time.Duration {
 	}
 	return l.wanted + leaseWant
 }
+
+// bindLeases gives a renamed master the leases that were granted under its new name.
+func (c *Core) bindLeases(m *master) { m.leases = c.leases[m.name] }

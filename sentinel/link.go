@@ -278,8 +278,7 @@ func (c *Core) reopen(l *link, cn *conn) {
 		return
 	}
 	invariant.That(cn.id == 0 && cn.pending.len() == 0, "B-110", "opening a connection that is already open")
-	c.lastLink++
-	cn.id, cn.state, cn.sent, cn.answered = c.lastLink, connOpening, 0, false
+	cn.id, cn.state, cn.sent, cn.answered = c.nextLinkID(), connOpening, 0, false
 	cn.heardAt = c.now.Mono
 	c.conns[cn.id] = cn
 	// An attempt that outlives down-after would hide that the host is back.
@@ -396,10 +395,10 @@ func (c *Core) linkUp(in LinkUp) {
 		c.sendNow(cn, pending{is: sendKindQuestion, inst: l.users[0]}, []string{"INFO", "server"})
 	}
 	for _, i := range l.users {
-		i.helloNow = true // E-3
+		i.requestHello() // E-3
 		if i.kind == kindPeer {
 			// What it was asked before was lost with the connection.
-			i.peer.askStep, i.peer.askedAt = 0, never
+			i.peer.peerOpinion.restartQueries()
 		}
 		c.touch(i)
 		// It is the master that asks its peers.
@@ -571,15 +570,13 @@ func (c *Core) forget(cn *conn) {
 		}
 		switch p.is {
 		case sendInfo:
-			p.inst.infoPoll.stopWaiting()
-			p.inst.infoAsked = never
+			p.inst.infoLost()
 		case sendHello:
 			// Whether it was heard is not known, and a second one harms nobody.
-			p.inst.helloBusy, p.inst.helloNow = false, true
+			p.inst.helloLost()
 		case sendAsk:
-			p.inst.peer.asks--
 			// A voter's silence counts from the request that the next connection carries (E-33).
-			p.inst.peer.voteReply.asked = never
+			p.inst.peer.peerOpinion.queryLost()
 		}
 	}
 	if cn.pending.elections > 0 {

@@ -314,11 +314,11 @@ func (c *Core) setIP(l *link, ip string) {
 			c.show(i.of)
 			c.touchMaster(i.of) // a replica that follows one of the two IPs is judged differently now
 		case kindReplica:
-			i.name = c.replicaName(i.addr)
+			c.renameReplica(i)
 			i.of.renumbered = true
 		}
 		c.touch(i)
-		i.of.saved = nil
+		i.of.invalidateSaved()
 		if old.IP != "" && c.endpoint(old) != c.endpoint(i.addr) {
 			// What a name resolves to at first is nothing that the file has to
 			// tell: a start with an id writes no file (C-47).
@@ -356,14 +356,11 @@ func (c *Core) mergeReplicas(m *master) {
 				break // never while a failover is at it
 			}
 			keep.addr.Host = named.addr.Host
-			keep.name = c.replicaName(keep.addr)
+			c.renameReplica(&keep.instance)
 			c.bindName(&keep.instance)
 			keep.addr = keep.addr.WithAlias(keep.boundName.otherFamily(keep.addr.IP))
 			keep.noteReached()
-			m.replicas = slices.DeleteFunc(m.replicas, func(x *replica) bool { return x == lose })
-			c.retire(&lose.instance)
-			c.changeMaster(m)
-			c.touch(&m.node)
+			c.removeReplica(m, lose)
 			k = -1 // the list has changed
 			break
 		}

@@ -144,7 +144,7 @@ func (c *Core) considerFollowingByIP(m *master, r *replica) {
 	if !isLiteral(ip) || ip == r.info.MasterHost || !c.mayTouchLink(m, r) || !c.ensureSafeToRedial(m, r) {
 		return
 	}
-	r.demotedAt = c.now.Mono
+	r.noteRepointed(c.now.Mono)
 	c.logLine(event.LevelNotice, "Pointing "+r.describe(c)+" to its master's IP "+ip+", so that replication needs no DNS")
 	// The role does not change, so the replica keeps its clients.
 	c.sendGated(&r.link.cmd, pending{is: sendRelink, inst: &r.instance}, []string{m.rename("SLAVEOF"), ip, itoa(m.addr.Port)})

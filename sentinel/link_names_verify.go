@@ -118,7 +118,8 @@ func (c *Core) followName(i *instance, n *hostName, ips []string) {
 	case c.announceHostnames || !l.cmd.nameConfirmed:
 		c.logLine(event.LevelWarning, "Host name "+i.addr.Host+" of "+i.describe(c)+" now resolves to "+ip+" instead of "+i.addr.IP+": reconnecting")
 		// The last INFO describes the server at the old IP.
-		i.infoAt, l.movedAt = never, c.now.Mono
+		i.expireInfo()
+		l.movedAt = c.now.Mono
 		c.renumber(l, ip)
 		// Names often move together, as when two pods swap IPs.
 		i.of.eachInstance(func(o *instance) {

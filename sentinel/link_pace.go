@@ -29,8 +29,8 @@ func partOf(d time.Duration, k uint64) time.Duration {
 func (c *Core) staggerTurns(l *link) {
 	l.early = c.takePhase(l.pingPeriod(c))
 	for _, i := range l.users {
-		i.helloEarly = c.takePhase(c.params.PublishPeriod)
-		i.infoEarly = c.takePhase(c.params.InfoPeriod)
+		c.staggerHello(i)
+		c.staggerInfo(i)
 	}
 }
 

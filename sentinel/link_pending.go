@@ -290,7 +290,7 @@ func (c *Core) dispatch(l *link, p pending, v resp.Value) {
 	case sendRelink:
 		c.relinkReply(p.inst, v)
 	case sendReattach:
-		c.reattaching--
+		c.reattachReply()
 	case sendProbe:
 		c.hearProbe(p.inst, v)
 	case sendFailover:

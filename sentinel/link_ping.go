@@ -4,7 +4,6 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/base/invariant"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/connerr"
@@ -64,20 +63,6 @@ func (l *link) downAfter() time.Duration {
 func (c *Core) downAfterChanged(l *link) {
 	l.after = 0
 	c.touch(l)
-}
-
-// markDown says whether i, which shares l, is SDOWN. The count lets a PONG pass
-// without a look at each of thousands of users.
-func (l *link) markDown(i *instance, down bool) {
-	if i.sdown == down {
-		return
-	}
-	if i.sdown = down; down {
-		l.downs++
-	} else {
-		l.downs--
-	}
-	invariant.That(l.downs >= 0 && l.downs <= len(l.users), "B-311", "the down count of a link is out of range")
 }
 
 // pingDue is when the next PING is due.
@@ -162,10 +147,10 @@ func (c *Core) pong(l *link, v resp.Value) {
 		c.touch(l) // its next PING is due later than a repetition of this one was
 		// LOADING does not end a reboot: until PONG its data may be gone (B-313).
 		if i := l.users[0]; pong && i.kind == kindMaster {
-			i.of.rebooted = false
+			i.of.endReboot()
 			// After a reconnect, only INFO shows whether it has restarted as a replica.
 			if i.reportedOnThisConnection() && i.info.Role == replication.Master {
-				i.of.copies.servedAt = now
+				i.of.copies.noteServed(now)
 			}
 		}
 		// The usual case, and it may have thousands of users.
@@ -182,10 +167,7 @@ func (c *Core) pong(l *link, v resp.Value) {
 	// A script that runs too long makes a master look dead: end it, once for each
 	// time that it is down, as the original does.
 	case strings.HasPrefix(v.Str, "BUSY"):
-		if i := l.users[0]; i.kind != kindPeer && i.sdown && !i.killSent {
-			i.killSent = true
-			c.sendNow(&l.cmd, pending{}, []string{l.word("SCRIPT"), "KILL"})
-		}
+		c.killBusyScript(l)
 	}
 }
 

@@ -83,10 +83,7 @@ func (c *Core) trackMaintenance(p *peer) *delivery {
 		kind: kind, words: []string{"MAINTENANCE", m.familyName(), word},
 		expires: m.maintained, stamp: said.Stamp, runID: said.By,
 	}}
-	if out.maintenance == nil {
-		out.maintenance = map[string]*delivery{}
-	}
-	out.maintenance[m.familyName()] = d
+	out.putMaintenance(m.familyName(), d)
 	return d
 }
 

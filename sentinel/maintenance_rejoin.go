@@ -15,32 +15,6 @@ import (
 // A supervised server restarts without a role, and only the Sentinels can give it one. This file
 // decides when they do so during maintenance. The proofs are in bestcopy/maintenance.go.
 
-// observeGroupData notes from a loaded server's INFO whether, as a master, it may get replicas during maintenance.
-//
-// Rule: G-100.
-func (c *Core) observeGroupData(i *instance) {
-	m, p := i.of, &i.process
-	isMaster := i.kind == kindMaster && i.info.Role == replication.Master
-	switch {
-	case i.replica != nil && i.info.Role == replication.Replica && i.info.LinkUp && i.info.ReplID == m.info.ReplID:
-		p.hasGroupData = m.process.hasGroupData // it keeps that through a switchover
-	case p.hasGroupData:
-	case !c.inMaintenance(m):
-		p.hasGroupData = isMaster && m.copies.history.Pending == 0
-	default:
-		p.hasGroupData = m.copies.history.ContainsAll(c.reportedServers(m), max(m.indexOf(i.replica), bestcopy.Master))
-	}
-}
-
-// distrustRestartsSince is for a Sentinel that learns of maintenance late. It may have accepted a
-// restart that its peers did not protect the data from.
-func (c *Core) distrustRestartsSince(m *master, stamp int64) {
-	began := c.now.Mono - time.Duration(max(c.now.Wall-stamp, 0))*time.Millisecond
-	if m.process.startedAt > began {
-		m.eachInstance(func(i *instance) { i.process.hasGroupData = false })
-	}
-}
-
 // reportedServers returns m and then its replicas, with only what their INFO says.
 func (c *Core) reportedServers(m *master) []bestcopy.Server {
 	servers := []bestcopy.Server{c.row(&m.instance, c.replicaName(m.addr))}

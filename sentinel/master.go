@@ -40,18 +40,14 @@ type master struct {
 	configEpoch quorum.Epoch
 	ballot      quorum.Ballot
 
-	head    replication.Head // what its replicas' lag is measured against
-	lagging bool             // since its last INFO reply, a linked replica was found to lag (O-22)
+	lagState
 
 	checkpoints health.Checkpoints
 
-	rebooted   bool // its run id changed and it has not said PONG since (B-313)
-	rebootedAt time.Duration
+	rebootState
 
-	odown          bool
-	odownSince     time.Duration // start of the last ODOWN; never
-	discoverySince time.Duration // since when its peers are being discovered (E-18); never = loaded with peers
-	closedAt       time.Duration // since when that discovery is closed; never = it is not
+	odownState
+	discovery
 
 	queuedForElection bool // it is in Core.admission
 
@@ -88,28 +84,16 @@ type master struct {
 	lostWrites    lostWrites
 	unlistedUntil time.Duration // replies show no replicas or peers before this; see listedReplicas
 
-	restUntil    time.Duration // until when we re-point what our last failover has left; never = there is nothing (E-56)
-	restFrom     replication.Addr
-	handing      replication.FailoverState // of a FAILOVER of its own …
-	handingSince time.Duration             // … since then
-	abortedAt    time.Duration             // when it was told to end one, while it has not said that it has; never = it has
-	disputed     time.Duration             // since when a peer disputes our address in this config epoch; never (E-80)
-	reinstated   bool                      // it was told to be a master again, and has not said so yet
-	badReplica   string                    // the last replica host that was no address, logged once
+	repointState
+	handoverState
+	disputed   time.Duration // since when a peer disputes our address in this config epoch; never (E-80)
+	badReplica string        // the last replica host that was no address, logged once
 
 	saved *conf.Master // as last given to Durable; nil = changed since
 
 	diskSwitchover diskSwitchover
 	failback       failbackState
 	priorities     []serverPriority
-}
-
-// switched remembers the last change of address.
-type switched struct {
-	at    time.Duration // never = none
-	wall  status.Moment // the system clock at that time; 0 = none
-	by    string        // run id of the peer that announced it, "" = we did
-	count uint32        // how many there were
 }
 
 // voters is how many Sentinels vote on this master, ourselves included.

@@ -21,16 +21,30 @@ import (
 // Rule: K-2.8, E-18, E-21.
 func (c *Core) addMaster(name string, addr replication.Addr, options conf.Options, of *shard) *master {
 	invariant.That(c.byName[name] == nil, "K-2.8", "%s is already monitored", name)
+	m := c.newMaster(name, addr, options, of)
+	c.masters = append(c.masters, m)
+	c.byName[name] = m
+	c.byAddr.add(m)
+	c.attachNewLink(&m.instance)
+	if of != nil {
+		of.of.shards = append(of.of.shards, m)
+	}
+	c.bindName(&m.instance)
+	c.touch(&m.instance)
+	c.touch(&m.node)
+	return m
+}
+
+// newMaster returns a master that is not yet listed or linked.
+func (c *Core) newMaster(name string, addr replication.Addr, options conf.Options, of *shard) *master {
 	m := &master{
 		shard:          of,
 		options:        options,
-		odownSince:     never,
+		odownState:     odownState{odownSince: never},
 		disputed:       never,
-		abortedAt:      never,
-		restUntil:      never,
-		discoverySince: c.now.Mono,
+		handoverState:  handoverState{abortedAt: never},
+		repointState:   repointState{restUntil: never},
 		monitoredSince: c.now.Mono,
-		closedAt:       never,
 		ballot:         quorum.Restore(c.now.Mono, c.epoch, false),
 		switched:       switched{at: never},
 		leases:         c.leases[name],
@@ -45,22 +59,8 @@ func (c *Core) addMaster(name string, addr replication.Addr, options conf.Option
 	m.node.m = m
 	m.findings.next = c.now.Mono + findEvery + partOf(findEvery, uint64(len(c.masters))) // not all at once
 	m.election.reset()
-	c.masters = append(c.masters, m)
-	c.byName[name] = m
-	c.byAddr.add(m)
-	m.link = c.newLink(&m.instance, of == nil)
-	if of != nil {
-		of.of.shards = append(of.of.shards, m)
-	}
-	c.bindName(&m.instance)
-	c.touch(&m.instance)
-	c.touch(&m.node)
+	m.discovery.reset(c.now.Mono)
 	return m
-}
-
-// unreported is what is assumed of an instance before its first INFO.
-func unreported() replication.Info {
-	return replication.Info{Priority: 100, Announced: true}
 }
 
 // load adds a master as the file describes it. An address that the settings do
@@ -77,16 +77,11 @@ func (c *Core) load(f *conf.Master, of *shard) error {
 		return fmt.Errorf("master %s: duplicate name", f.Name)
 	}
 	m := c.addMaster(f.Name, addr, f.Options.Clone(), of)
-	m.configEpoch = quorum.Epoch(f.ConfigEpoch)
-	m.addrIsSeed = f.ConfigEpoch == 0 && len(f.Sentinels) == 0
+	c.loadEpochs(m, f)
+	m.loadSeed(f)
 	c.resumeMaintenance(m)
 	c.loadHistory(m)
 	c.loadLostWrites(m)
-	// Without the line the ballot stays at the current epoch: votes of a former life may be missing
-	// (E-21).
-	if f.HasLeaderEpoch {
-		m.ballot = quorum.Restore(c.now.Mono, quorum.Epoch(f.LeaderEpoch), f.LeaderEpoch > f.ConfigEpoch)
-	}
 	for _, r := range f.Replicas {
 		addr, ok := c.address(r.Host, r.Port)
 		if !ok {
@@ -107,9 +102,9 @@ func (c *Core) load(f *conf.Master, of *shard) error {
 			continue
 		}
 		// It was known in a former life, and no hello of this one may lower the majority (E-6).
-		c.newPeer(m, addr, p.RunID).vouched = true
+		c.newPeer(m, addr, p.RunID).vouch()
 		// Who knows a peer from before has not lost the others (W-35).
-		m.discoverySince = never
+		m.discovery.skip()
 	}
 	return nil
 }
@@ -117,15 +112,18 @@ func (c *Core) load(f *conf.Master, of *shard) error {
 // newReplica adds a replica to m. The caller has made sure that m does not
 // have it yet, and announces it.
 func (c *Core) newReplica(m *master, addr replication.Addr) *replica {
-	r := &replica{sentAt: never, demotedAt: never, joinedAt: never, record: replication.NewRecord(c.now.Mono), interruptedAt: farAway}
+	r := &replica{
+		replicaAttempt: replicaAttempt{sentAt: never}, demotionState: demotionState{demotedAt: never},
+		joinedAt: never, record: replication.NewRecord(c.now.Mono), interruptedAt: farAway,
+	}
 	r.instance = newInstance(c, kindReplica, m, addr)
 	r.replica = r
 	r.name = c.replicaName(addr)
 	r.role = replication.Replica
 	r.info = unreported()
-	r.link = c.newLink(&r.instance, m.shard == nil)
+	c.attachNewLink(&r.instance)
 	m.replicas = append(m.replicas, r)
-	m.saved = nil
+	m.invalidateSaved()
 	c.bindName(&r.instance)
 	c.touch(&r.instance)
 	c.touch(&m.node)
@@ -145,9 +143,8 @@ func (c *Core) newPeer(m *master, addr replication.Addr, runID string) *peer {
 	invariant.That(runID != c.myID, "E-6", "adding this Sentinel as its own peer")
 	invariant.That(m.findPeer(runID) == nil, "B-430", "peer %s of %s is already known", runID, m.name)
 	p := &peer{
-		heardAt: c.now.Mono, answeredAt: c.now.Mono,
-		agreedAt: never, asksAt: never, askedAt: never, disputeAt: never,
-		voteReply: voteReply{asked: never, sentAt: never, withheldSince: never, retryAt: never},
+		heardAt: c.now.Mono, agreedAt: never, asksAt: never, disputeAt: never,
+		peerOpinion: peerOpinion{answeredAt: c.now.Mono, askedAt: never, voteReply: noVoteReply()},
 	}
 	p.instance = newInstance(c, kindPeer, m, addr)
 	p.peer = p
@@ -156,7 +153,8 @@ func (c *Core) newPeer(m *master, addr replication.Addr, runID string) *peer {
 	p.vouched = p.link.proof == proofGiven || p.link.proof == proofDenied
 	m.peers = append(m.peers, p)
 	// Whom it knows has to be heard before discovery is closed again (E-18).
-	m.closedAt, m.saved = never, nil
+	m.discovery.reopen()
+	m.invalidateSaved()
 	c.bindName(&p.instance)
 	c.touch(&p.instance)
 	c.touch(&m.node)
@@ -217,20 +215,16 @@ func (c *Core) resetMaster(m *master) {
 	}
 	m.replicas, m.peers = nil, nil
 	m.unlistedUntil = c.now.Mono + unlistedAfterReset
-	m.link.markDown(&m.instance, false)
-	m.odown, m.rebooted, m.killSent = false, false, false
-	m.restUntil = never
-	m.copies, m.process.unchecked = copyMemory{}, false
+	m.clearDown()
+	m.repointState.reset()
+	m.resetCopies()
 	// The epoch stays, or the same vote could be given to two (B-104, S-2).
 	m.ballot.Forget(false)
 	m.election.reset()
 	c.clearAttempt(m)
-	m.runID = ""
-	m.info.MasterHost, m.info.MasterPort = "", 0
-	m.infoAnew = true
-	m.role, m.roleSince, m.confSince = replication.Master, c.now.Mono, c.now.Mono
-	m.discoverySince, m.closedAt = c.now.Mono, never
-	m.saved = nil
+	m.forgetReportedRole(c.now.Mono)
+	m.discovery.reset(c.now.Mono)
+	m.invalidateSaved()
 	c.closeLink(m.link)
 	c.restartClocks(m.link)
 	m.infoPoll.request()
@@ -374,3 +368,45 @@ func (c *Core) reindex(m *master, old replication.Addr) {
 
 // ms is d in whole milliseconds.
 func ms(d time.Duration) int64 { return d.Milliseconds() }
+
+// removeReplica forgets r, which is none of m any more.
+func (c *Core) removeReplica(m *master, r *replica) {
+	m.replicas = slices.DeleteFunc(m.replicas, func(x *replica) bool { return x == r })
+	c.retire(&r.instance)
+	c.changeMaster(m)
+	c.touch(&m.node)
+}
+
+// endName takes the name of a shard, which gets another one: to clients one master goes and another comes.
+func (c *Core) endName(m *master) {
+	c.changeMaster(m)
+	c.emit(Show{Master: m.name, Gone: true})
+	c.event(event.MonitorEnd, &m.instance, "")
+	delete(c.byName, m.name)
+}
+
+func (c *Core) giveName(m *master, name string) {
+	m.name = name
+	c.bindLeases(m)
+	c.byName[name] = m
+	c.show(m)
+	c.announceMonitor(m)
+	c.helloAll(m)
+}
+
+// renameReplica updates the name of a replica whose address has changed.
+func (c *Core) renameReplica(i *instance) { i.name = c.replicaName(i.addr) }
+
+// takeReplicas empties the list of replicas and returns it.
+func (m *master) takeReplicas() []*replica {
+	replicas := m.replicas
+	m.replicas = nil
+	return replicas
+}
+
+func (m *master) unlistPeer(p *peer) {
+	m.peers = slices.DeleteFunc(m.peers, func(x *peer) bool { return x == p })
+}
+
+// clearForgotten lets the replicas that a RESET has removed be added again.
+func (m *master) clearForgotten() { m.forgotten = nil }

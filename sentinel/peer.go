@@ -2,7 +2,6 @@ package sentinel
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"gosentinel/internal/base/invariant"
@@ -169,8 +168,7 @@ func (c *Core) movePeer(m *master, p *peer, addr replication.Addr) {
 	others, elsewhere := 0, !p.link.users[0].addr.Same(addr)
 	for _, u := range p.link.users {
 		invariant.That(u.runID == p.runID, "B-121", "moving a link that another peer uses")
-		u.addr = addr
-		c.bindName(u)
+		c.changeAddr(u, addr)
 		u.peer.hello = "" // its repetition is none: it tells another address
 		// Somebody may have been there and not answered in time, so it goes on counting (E-6).
 		u.peer.vouched = u.peer.vouched || p.link.unanswered(c)
@@ -197,9 +195,9 @@ func (c *Core) movePeer(m *master, p *peer, addr replication.Addr) {
 func (c *Core) removePeer(p *peer) {
 	m := p.of
 	invariant.That(m.findPeer(p.runID) == p, "B-430", "removing unknown peer %s of %s", p.runID, m.name)
-	m.peers = slices.DeleteFunc(m.peers, func(x *peer) bool { return x == p })
+	m.unlistPeer(p)
 	// Failed holds known peers only: one that comes back begins with its rank (E-11).
-	delete(m.election.failed, quorum.RunID(p.runID))
+	m.election.forgetCandidate(quorum.RunID(p.runID))
 	m.ballot.ForgetAsk(quorum.RunID(p.runID))
 	c.retire(&p.instance)
 	c.changeMaster(m)

@@ -306,3 +306,11 @@ func (d *delivery) missing(state ackState) bool {
 	}
 	return state != ackReceived
 }
+
+// putMaintenance replaces the tracked MAINTENANCE command for a master or cluster.
+func (out *deliveries) putMaintenance(name string, d *delivery) {
+	if out.maintenance == nil {
+		out.maintenance = map[string]*delivery{}
+	}
+	out.maintenance[name] = d
+}

@@ -41,6 +41,12 @@ type listing struct {
 	named []listed
 }
 
+// discovery tracks the search for the other Sentinels of a master.
+type discovery struct {
+	discoverySince time.Duration // since when its peers are being discovered (E-18); never = loaded with peers
+	closedAt       time.Duration // since when that discovery is closed; never = it is not
+}
+
 // toldList reports whether p, and nobody else, has told its list on the
 // connection that is up.
 //
@@ -204,3 +210,15 @@ func (c *Core) stillOpen(m *master) string {
 	}
 	return ""
 }
+
+// reset starts the discovery from the beginning.
+func (d *discovery) reset(now time.Duration) { *d = discovery{discoverySince: now, closedAt: never} }
+
+// reopen resumes a closed discovery, because a new peer may know further ones.
+func (d *discovery) reopen() { d.closedAt = never }
+
+// skip ends the discovery for a master whose peers were loaded from the state file.
+func (d *discovery) skip() { d.discoverySince = never }
+
+// vouch counts the peer as a Sentinel without waiting for proof of its identity.
+func (p *peer) vouch() { p.vouched = true }

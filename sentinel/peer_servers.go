@@ -3,7 +3,6 @@ package sentinel
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/internal/wire/reply"
@@ -64,21 +63,6 @@ func (c *Core) queryServers(p *peer) {
 	c.sendNow(cn, sent, []string{"SENTINEL", "REPLICAS", p.of.name})
 }
 
-// masterQueryReply notes that the master has replied to a peer's PING with an error. A Sentinel that
-// is partitioned from it would otherwise take it for missing.
-//
-// Rule: D-8.
-func (c *Core) masterQueryReply(p *peer, v resp.Value) {
-	fields := reply.FieldsOf(v.Unfold())
-	sinceReply, sinceValidReply := fields.Number("last-ping-reply"), fields.Number("last-ok-ping-reply")
-	_, hasOtherMaster := c.knowsMasterAs(p)
-	if hasOtherMaster || p.mute() || !fields.Has("s_down") || sinceReply < 0 || sinceReply >= min(sinceValidReply, ms(c.now.Mono)) {
-		return
-	}
-	memory := &p.of.copies
-	memory.peerErrorReplyAt = max(memory.peerErrorReplyAt, c.now.Mono-time.Duration(sinceReply)*time.Millisecond)
-}
-
 // serversReply starts monitoring the replicas that p knows. An error counts as an empty list: an
 // ACL that denies the command must not prevent every failover.
 func (c *Core) serversReply(p *peer, v resp.Value, sent pending) {
@@ -97,7 +81,7 @@ func (c *Core) serversReply(p *peer, v resp.Value, sent pending) {
 		c.learnFromPeer(m, reply.FieldsOf(row.Unfold()))
 	}
 	if len(m.replicas) > known {
-		f.learnedUntil = c.now.Mono + selectAny
+		f.awaitLearnedReplicas(c.now.Mono)
 	}
 }
 

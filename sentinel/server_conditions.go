@@ -33,6 +33,17 @@ type serverCondition struct {
 	monitored  bool // the server had an instance at that time
 }
 
+// supervisorReport is what a server's supervisor has reported about the running process.
+type supervisorReport struct {
+	supervised    bool // its supervisor has registered it
+	isStopping    bool // according to its supervisor
+	stoppingSince time.Duration
+	// filesOutdatedUntil is when its supervisor's report of outdated files expires; 0 = there is none.
+	filesOutdatedUntil time.Duration
+	revision           revisionReport
+	lastBackup         int64 // Unix seconds, according to its supervisor; 0 = none
+}
+
 // parseConditions returns the texts of [CONDITION code text]... by code. A later release may send other codes.
 func parseConditions(args [][]byte) (texts map[string]string, ok bool) {
 	const clauseWords = 3

@@ -227,22 +227,6 @@ func (c *Core) nameShards(rc *redisCluster) {
 	}
 }
 
-// endName takes the name of a shard, which gets another one: to clients one master goes and another comes.
-func (c *Core) endName(m *master) {
-	c.changeMaster(m)
-	c.emit(Show{Master: m.name, Gone: true})
-	c.event(event.MonitorEnd, &m.instance, "")
-	delete(c.byName, m.name)
-}
-
-func (c *Core) giveName(m *master, name string) {
-	m.name, m.leases = name, c.leases[name]
-	c.byName[name] = m
-	c.show(m)
-	c.announceMonitor(m)
-	c.helloAll(m)
-}
-
 // listen has two nodes on different hosts tell us what other Sentinels publish: the
 // cluster carries each hello to all of its nodes.
 //

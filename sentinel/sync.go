@@ -437,3 +437,6 @@ func (c *Core) applySyncSetting(m *master, before int) string {
 func (m *master) refusesHolder(holder string) bool {
 	return m.wantsSync() && !strings.HasSuffix(holder, syncrep.HolderSuffix)
 }
+
+// postponeRetry delays the next change of the record after a failed attempt.
+func (s *syncState) postponeRetry(now time.Duration) { s.retryAt = max(s.retryAt, now+syncRetry) }

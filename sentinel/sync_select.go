@@ -214,7 +214,8 @@ func (c *Core) promoteMember(m *master, servers []syncrep.Server, late bool) {
 		c.choose(m, chosen.replica)
 		return
 	}
-	f.sync.restoring, f.sync.restoredAt, f.sentOne = true, c.now.Mono, true
+	f.sync.restoring, f.sync.restoredAt = true, c.now.Mono
+	f.notePromotionSent()
 	c.sendAlone(&m.instance, replication.Addr{})
 }
 

@@ -1,0 +1,64 @@
+package sentinel
+
+import "gosentinel/quorum"
+
+// voteGates tracks the peers whose vote requests are delayed behind a reply that waits for a write.
+type voteGates struct {
+	voteReplyGates       []*link   // peers whose answers wait for a write
+	awaitingVoteRequests []*master // those that wait for what such a peer has asked
+}
+
+// answerVoteRequest decides on our vote, and answers for whom it is.
+//
+// Rule: B-331, E-20, L-6.
+func (c *Core) answerVoteRequest(v voteRequest) {
+	m := v.of
+	c.vote(m, v.epoch, quorum.RunID(v.candidate))
+	vote := string(m.ballot.Vote)
+	if vote == "" {
+		vote = "*"
+	}
+	c.emit(Respond{ID: v.id, Value: opinion(c.seesDown(m), vote, m.ballot.Epoch)})
+	p := m.asker(v.client, v.candidate)
+	// What the peer asks behind this answer reaches us only when the answer leaves:
+	// a request for our vote may already be on its way.
+	if p != nil && c.seq > c.durableSeq {
+		if p.link.voteReplyGate <= c.durableSeq {
+			c.voteReplyGates = append(c.voteReplyGates, p.link)
+		}
+		p.link.voteReplyGate = c.requiredSeq
+	}
+}
+
+// awaitVoteRequests has m looked at again when peers are heard whose answers wait.
+func (c *Core) awaitVoteRequests(m *master) {
+	if !m.election.awaitsVoteRequests {
+		m.election.awaitsVoteRequests = true
+		c.awaitingVoteRequests = append(c.awaitingVoteRequests, m)
+	}
+}
+
+// openVoteReplyGates notes that the answers whose write has settled have left: what their
+// peers ask behind them is heard now.
+func (c *Core) openVoteReplyGates() {
+	rest := c.voteReplyGates[:0]
+	for _, l := range c.voteReplyGates {
+		if l.voteReplyGate > c.durableSeq {
+			rest = append(rest, l)
+		} else {
+			l.voteReplyGateOpened = c.now.Mono
+		}
+	}
+	heard := len(rest) < len(c.voteReplyGates)
+	clear(c.voteReplyGates[len(rest):])
+	c.voteReplyGates = rest
+	if !heard {
+		return
+	}
+	for _, m := range c.awaitingVoteRequests {
+		m.election.awaitsVoteRequests = false
+		c.touch(&m.node)
+	}
+	clear(c.awaitingVoteRequests)
+	c.awaitingVoteRequests = c.awaitingVoteRequests[:0]
+}

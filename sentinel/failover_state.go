@@ -1,0 +1,77 @@
+package sentinel
+
+import (
+	"time"
+
+	"gosentinel/quorum"
+)
+
+// replicaAttempt is a replica's part in a failover that this Sentinel leads.
+type replicaAttempt struct {
+	promoted             bool
+	promotionSent        sentPromotion
+	reconf               reconfState
+	sentAt               time.Duration // when it was told to follow the promoted replica
+	left                 bool          // it had not followed when our switch was made (E-56)
+	tried                bool          // its promotion was tried in this failover and failed (E-53)
+	unconfirmedPromotion bool          // SLAVEOF NO ONE was sent to it, and it was not announced since (E-53, E-54)
+}
+
+// clearAttempt forgets an own attempt, and what it was asking.
+func (c *Core) clearAttempt(m *master) {
+	c.endAck(m)
+	m.failover = failover{}
+	c.touch(&m.instance) // it may be sent hellos again (G-17)
+	c.touchOthers(m)
+}
+
+// endAttempt clears an own attempt without a word; its events are the caller's.
+//
+// Rule: B-702, B-704.
+func (c *Core) endAttempt(m *master) {
+	for _, r := range m.replicas {
+		r.promoted, r.tried = false, false
+		r.reconf = reconfNone
+		c.touch(&r.instance)
+	}
+	c.clearAttempt(m)
+	c.touch(&m.node)
+}
+
+// postponed lets a manual failover that waits for its votes begin at the end of
+// a TILT, in which nobody could be asked for one.
+//
+// Rule: B-740, B-803, E-61, E-63.
+func (c *Core) postponed(m *master) {
+	f := &m.failover
+	if !f.kind.waitsOutTilt() || f.state != stateWaitStart {
+		return
+	}
+	f.startedAt = c.now.Mono
+	for _, r := range m.replicas {
+		r.infoPoll.request()
+	}
+}
+
+// begin starts an attempt, which first waits for its election.
+func (f *failover) begin(kind failoverKind, epoch quorum.Epoch, now time.Duration) {
+	*f = failover{state: stateWaitStart, epoch: epoch, startedAt: now, stateSince: now, kind: kind}
+}
+
+// startManual starts a manual failover with the given options.
+func (c *Core) startManual(m *master, want failoverRequest) {
+	c.start(m, byHand)
+	m.failover.want = want
+}
+
+// notePromotionSent records that some server may become a master through this attempt.
+func (f *failover) notePromotionSent() { f.sentOne = true }
+
+// restartPromotionWait gives the promoted replica the full time to report its new role.
+func (f *failover) restartPromotionWait(now time.Duration) { f.sentAt = now }
+
+// awaitLearnedReplicas delays the selection, so that replicas that a peer has just named can reply.
+func (f *failover) awaitLearnedReplicas(now time.Duration) { f.learnedUntil = now + selectAny }
+
+// countPoll counts an INFO reply of the promoted replica.
+func (f *failover) countPoll() { f.polls++ }

@@ -1,0 +1,78 @@
+package sentinel
+
+import (
+	"time"
+
+	"gosentinel/replication"
+)
+
+// infoState is what a master or replica last reported in INFO, and the state of the polling.
+type infoState struct {
+	info       replication.Info
+	infoText   string
+	infoAnew   bool          // the next text is read even if it is the same: this was cut, or not all that it said is kept
+	infoAt     time.Duration // last INFO reply; never = none
+	infoPoll   infoPoll
+	infoNext   time.Duration // no INFO before, after an error
+	infoError  bool          // the last INFO was answered by an error
+	infoAsked  time.Duration // when the last INFO was asked for
+	infoEarly  time.Duration // by how much the next comes before its period
+	infoSentAt time.Duration // when the last INFO that was answered was requested
+	role       replication.Role
+	roleSince  time.Duration
+	confSince  time.Duration // when the reported master last changed
+	confMoved  bool          // … as the INFO just read says
+}
+
+// demotionState tracks the SLAVEOF that returns a stray server to the master.
+type demotionState struct {
+	demotedAt time.Duration // when SLAVEOF was last sent to a stray master; never
+	demoting  bool          // +convert-to-slave is told once it is a replica (E-57)
+}
+
+// unreported is what is assumed of an instance before its first INFO.
+func unreported() replication.Info {
+	return replication.Info{Priority: 100, Announced: true}
+}
+
+// resetInfo discards the previous master's INFO after a switch. promoted is the last INFO of the new one.
+func (m *master) resetInfo(now time.Duration, promoted *replication.Info) {
+	m.runID, m.infoText = "", ""
+	m.info, m.infoAt, m.infoAsked, m.infoNext = unreported(), never, never, never
+	// Its next failover or restart may come before its next INFO (E-55).
+	m.info.ReplID, m.info.ReplID2 = promoted.ReplID, promoted.ReplID2
+	m.infoPoll.stopWaiting()
+	m.role, m.roleSince, m.confSince = replication.Master, now, now
+}
+
+// forgetReportedRole discards the master's run ID and role for a RESET. The next INFO is parsed even if it is unchanged.
+func (m *master) forgetReportedRole(now time.Duration) {
+	m.runID = ""
+	m.info.MasterHost, m.info.MasterPort = "", 0
+	m.infoAnew = true
+	m.role, m.roleSince, m.confSince = replication.Master, now, now
+}
+
+// infoLost allows another INFO, because the connection has closed before the reply.
+func (s *infoState) infoLost() {
+	s.infoPoll.stopWaiting()
+	s.infoAsked = never
+}
+
+// expireInfo makes the last INFO count as never received.
+func (s *infoState) expireInfo() { s.infoAt = never }
+
+// ageInfo makes the last INFO older by d.
+func (s *infoState) ageInfo(d time.Duration) { s.infoAt = backdated(s.infoAt, d) }
+
+// assumeHandoverEnded overrides the reported state of a FAILOVER command until the next INFO.
+func (s *infoState) assumeHandoverEnded() { s.info.Failover, s.infoAnew = replication.NoFailover, true }
+
+// staggerInfo sends the next INFO early, so that instances do not all become due together.
+func (c *Core) staggerInfo(i *instance) { i.infoEarly = c.takePhase(c.params.InfoPeriod) }
+
+// noteRepointed records a SLAVEOF, so that no other is sent before it can take effect.
+func (s *demotionState) noteRepointed(now time.Duration) { s.demotedAt = now }
+
+// awaitDemotion records a SLAVEOF to a master. +convert-to-slave follows when it reports the replica role.
+func (s *demotionState) awaitDemotion(now time.Duration) { s.demoting, s.demotedAt = true, now }
