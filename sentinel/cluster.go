@@ -281,7 +281,7 @@ func (c *Core) callSeed(rc *redisCluster) {
 	if !ok || at.IP == "" {
 		return // its name is being looked up
 	}
-	at = c.names.rotate(at, round)
+	at = c.names.Rotate(at, round)
 	c.renewLookup(seed.Host)
 	rc.called, rc.calledIs, rc.calledAt = c.callAside(&rc.proto.instance, at, "-cmd", Dial{Timeout: seedPatience}), at, now
 	c.calls[rc.called] = rc

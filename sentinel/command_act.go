@@ -91,7 +91,7 @@ func (c *Core) monitor(in Request) {
 		c.finishMonitor(p, addr)
 		return
 	}
-	c.resolve(host, c.names.known[strings.ToLower(host)])
+	c.resolve(host, c.names.Find(host))
 	c.monitors = append(c.monitors, p)
 	c.touch(p)
 }
@@ -103,7 +103,7 @@ func (c *Core) monitorAddress(host string) (replication.Addr, bool) {
 	if !ok || addr.IP != "" {
 		return addr, ok
 	}
-	known := c.names.known[strings.ToLower(host)] != nil
+	known := c.names.Find(host) != nil
 	return addr, known && len(c.monitors) < maxPendingMonitors
 }
 
@@ -225,7 +225,7 @@ func (c *Core) findMaster(host string, port int64) *master {
 	if ip, ok := conf.CanonicalIP(host); ok {
 		a.IP = ip
 	} else if c.resolveHostnames {
-		a = c.names.complete(a)
+		a = c.names.Complete(a)
 	}
 	return c.byAddr.find(a)
 }

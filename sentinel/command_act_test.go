@@ -284,9 +284,9 @@ func TestIsMasterDownByName(t *testing.T) {
 	require.NotEqual(t, vote, r.line("sentinel", "is-master-down-by-addr", "10.0.0.1", "6379", "1", anID))
 	r.step(Resolved{Host: "db.example", IPs: []string{"10.0.0.1"}})
 	require.Equal(t, vote, r.line("sentinel", "is-master-down-by-addr", "10.0.0.1", "6379", "1", anID))
-	names := len(r.c.names.known)
+	names := len(r.c.names.Entries())
 	r.line("sentinel", "is-master-down-by-addr", "other.example", "6379", "1", anID)
-	require.Len(t, r.c.names.known, names, "what peers ask about is not looked up")
+	require.Len(t, r.c.names.Entries(), names, "what peers ask about is not looked up")
 }
 
 // Rule: K-2.15, B-750.

@@ -226,7 +226,7 @@ func (c *Core) considerApplicant(m *master, addr replication.Addr, runID string)
 	}
 	if c.now.Mono > g.asked+applicantTTL {
 		c.renewLookup(addr.Host)
-		m.applicants[k] = c.queryAside(m, c.names.rotate(addr, g.round+1), g.round+1)
+		m.applicants[k] = c.queryAside(m, c.names.Rotate(addr, g.round+1), g.round+1)
 	}
 	return reason
 }

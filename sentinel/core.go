@@ -10,6 +10,7 @@ import (
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/deadlines"
 	"gosentinel/sentinel/internal/hello"
+	"gosentinel/sentinel/internal/names"
 	"gosentinel/sentinel/internal/periods"
 	"gosentinel/sentinel/status"
 )
@@ -48,7 +49,7 @@ type Core struct {
 	masters []*master // in the order they were added
 	byName  map[string]*master
 	byAddr  addrIndex
-	names   nameTable
+	names   names.Cache[nameUsers]
 	linkTable
 	guides map[LinkID]*guide // the servers that demoted masters replicate from, while they are queried
 
@@ -132,7 +133,7 @@ func New(now Stamp, boot conf.State, seed uint64) (*Core, error) {
 		c.bootLeases = now.Mono + leaseBoot
 	}
 	c.byAddr.init()
-	c.names.init()
+	c.names.Init()
 	// Over all masters before any is loaded: without a leader-epoch line a ballot starts at this
 	// epoch (E-21).
 	for _, m := range boot.AllMasters() {

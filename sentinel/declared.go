@@ -24,7 +24,7 @@ func (c *Core) applyDeclared(m *master) {
 	for _, e := range m.options.Servers.Endpoints() {
 		addr, usable := c.resolveDeclared(m, e)
 		// Until both are resolved, the name could be another spelling of the master.
-		isMaster := addr.Same(m.addr) || c.awaitsFirstLookup(e.Host) || m.addr.IP == ""
+		isMaster := addr.Same(m.addr) || c.names.AwaitsFirstLookup(e.Host) || m.addr.IP == ""
 		if usable && !isMaster && !m.isForgotten(addr) {
 			c.learnReplica(m, replication.Reported{Host: e.Host, Port: e.Port})
 		}

@@ -36,9 +36,9 @@ func (c *Core) Dump(w io.Writer) error {
 		d.line(1, "script %d job=%d running=%t pid=%d starts=%d since=%s next=%s %q",
 			i, j.ID, j.Running, j.PID, j.Attempts, at(j.Since), at(j.StartAt), j.Argv)
 	}
-	for _, name := range sortedKeys(c.names.known) {
-		n := c.names.known[name]
-		d.line(1, "name %q %q asking=%t", name, n.ips, n.asking)
+	for _, name := range sortedKeys(c.names.Entries()) {
+		n := c.names.Entries()[name]
+		d.line(1, "name %q %q asking=%t", name, n.IPs, n.InFlight)
 	}
 	masters := slices.Clone(c.masters)
 	slices.SortFunc(masters, func(a, b *master) int { return strings.Compare(a.name, b.name) })

@@ -12,7 +12,7 @@ import (
 func (c *Core) connectionError(i *instance) *status.ConnectionError {
 	l := i.link
 	f := l.failure
-	if i.addr.IP == "" && i.boundName != nil && i.boundName.failed {
+	if i.addr.IP == "" && i.boundName != nil && i.boundName.Failed {
 		f = connerr.Unresolved(c.now.Mono)
 	}
 	confirmed := l.neverReplied() || i.sdown || f.Persists()

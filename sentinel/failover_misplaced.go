@@ -65,11 +65,11 @@ func (c *Core) adoptUpstream(m *master, d *decision) bool {
 	case to.IP == "", c.mayBeUnresolvedService(m, to): // its name is being resolved
 		return true
 	case !m.hasGuide():
-		c.callGuide(m, c.names.rotate(to, 0), 0)
+		c.callGuide(m, c.names.Rotate(to, 0), 0)
 		return true
 	case m.guide.over:
 		round := m.guide.round + 1
-		c.callGuide(m, c.names.rotate(to, round), round)
+		c.callGuide(m, c.names.Rotate(to, round), round)
 		return true
 	default:
 		return true
@@ -108,7 +108,7 @@ func (c *Core) upstreamInfo(m *master) *replication.Info {
 		return nil
 	}
 	g := m.guide
-	if g.info.Role == replication.Unknown && g.round+1 < c.names.addresses(g.addr.Host) {
+	if g.info.Role == replication.Unknown && g.round+1 < c.names.CountIPs(g.addr.Host) {
 		return nil // the server may listen on the name's next IP
 	}
 	return &g.info
@@ -126,7 +126,7 @@ func (c *Core) callGuide(m *master, to replication.Addr, round int) {
 
 // queryAside sends one INFO to a server that is not monitored, with the credentials of m.
 func (c *Core) queryAside(m *master, to replication.Addr, round int) *guide {
-	timeout := selectMax / time.Duration(max(1, c.names.addresses(to.Host)))
+	timeout := selectMax / time.Duration(max(1, c.names.CountIPs(to.Host)))
 	g := &guide{of: m, addr: to, round: round, id: c.callAside(&m.instance, to, "-cmd", Dial{Timeout: timeout}), asked: c.now.Mono}
 	c.guides[g.id] = g
 	c.emitNow(&Send{Link: g.id, Tag: makeTag(g.id, 1), Cmds: [][]string{{m.rename("INFO")}}})

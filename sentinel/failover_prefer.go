@@ -3,6 +3,8 @@ package sentinel
 import (
 	"slices"
 	"strings"
+
+	"gosentinel/sentinel/internal/names"
 )
 
 // What an operator has said of the replicas of a master, beside their priorities:
@@ -22,8 +24,8 @@ func (c *Core) candidacy(r *replica) string { return c.candidacyOf(&r.instance) 
 
 func (c *Core) candidacyOf(r *instance) (word string) {
 	for _, p := range r.of.options.Candidates {
-		switch host, _ := candidateHost(p); {
-		case !c.isCandidate(p, r.addr):
+		switch host, _ := names.CandidateHost(p); {
+		case !c.names.IsCandidate(p, r.addr):
 		case p.Value == notPreferred:
 			return notPreferred
 		case word == "" || equalFold(host, r.addr.Host):
@@ -56,7 +58,7 @@ func (c *Core) zoneRank(r *instance) int {
 func (c *Core) zone(i *instance) string {
 	zone, longest := i.info.Zone, -1
 	for _, p := range c.general.Zones {
-		if bits := c.zoneMatch(p.Key, i.addr); bits > longest {
+		if bits := c.names.ZoneMatch(p.Key, i.addr); bits > longest {
 			zone, longest = p.Value, bits
 		}
 	}

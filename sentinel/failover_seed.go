@@ -103,7 +103,7 @@ func (c *Core) considerSeed(m *master) {
 	}
 	source, valid := c.address(m.info.MasterHost, m.info.MasterPort)
 	if valid && source.IP != "" && !c.mayBeUnresolvedService(m, source) {
-		c.callGuide(m, c.names.rotate(source, round), round)
+		c.callGuide(m, c.names.Rotate(source, round), round)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/hello"
+	"gosentinel/sentinel/internal/names"
 	"gosentinel/sentinel/internal/scripts"
 )
 
@@ -268,7 +269,7 @@ func TestFloodOfForgedNames(t *testing.T) {
 	}
 	requireNames(t, r.c)
 	require.Less(t, looked, 100)
-	require.LessOrEqual(t, len(r.c.names.known), looked)
+	require.LessOrEqual(t, len(r.c.names.Entries()), looked)
 	require.LessOrEqual(t, len(m.peers), 2+peerBurst)
 	r.wait(time.Second)
 	es := r.step(Hello{})
@@ -283,7 +284,7 @@ func TestFloodOfForgedNames(t *testing.T) {
 // Rule: R-10, S2.7.
 func TestIdleNamesAreForgotten(t *testing.T) {
 	r := newRig(t, named())
-	for i := range maxIdleNames {
+	for i := range names.MaxIdle {
 		r.c.lookup(fmt.Sprintf("n%d", i))
 	}
 	r.c.lookup("N0")
@@ -291,9 +292,9 @@ func TestIdleNamesAreForgotten(t *testing.T) {
 		r.c.lookup(fmt.Sprintf("more%d", i))
 	}
 	requireNames(t, r.c)
-	require.Len(t, r.c.names.known, 3+maxIdleNames)
+	require.Len(t, r.c.names.Entries(), 3+names.MaxIdle)
 	for host, known := range map[string]bool{"db1": true, "db3": true, "n0": true, "n1": false, "n10": false, "n11": true, "more9": true} {
-		require.Equal(t, known, r.c.names.has(host), host)
+		require.Equal(t, known, r.c.names.Find(host) != nil, host)
 	}
 	r.c.finish()
 	require.Empty(t, told(r.step(Resolved{Host: "n1", IPs: []string{"10.0.0.9"}})), "nobody waits for it any more")

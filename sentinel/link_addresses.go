@@ -1,9 +1,6 @@
 package sentinel
 
 import (
-	"maps"
-	"slices"
-	"strings"
 	"time"
 
 	"gosentinel/replication"
@@ -34,73 +31,11 @@ type addressSearch struct {
 	workedIP   string // the IP of the last established command connection
 }
 
-// ipFor returns the IP at which the server with this port was last reached, or else the first one.
-// Servers on one host may listen on different IPs.
-func (n *hostName) ipFor(port int) string {
-	ip, reached := n.reached[port]
-	if reached {
-		return ip
-	}
-	return n.ips[0]
-}
-
-// setIPs replaces the IPs of n. The first one stays first while the name has it.
-func (n *hostName) setIPs(ips []string) {
-	ordered := slices.Clone(ips)
-	if len(n.ips) > 0 && slices.Contains(ips, n.ips[0]) {
-		k := slices.Index(ordered, n.ips[0])
-		ordered[0], ordered[k] = ordered[k], ordered[0]
-	}
-	n.ips = ordered
-	maps.DeleteFunc(n.reached, func(_ int, ip string) bool { return !slices.Contains(ips, ip) })
-}
-
-// otherFamily returns the counterpart of ip if n has exactly one IPv4 and one IPv6 address, and
-// otherwise "". More addresses than that may belong to several hosts.
-func (n *hostName) otherFamily(ip string) string {
-	if n == nil || len(n.ips) != 2 || strings.Contains(n.ips[0], ":") == strings.Contains(n.ips[1], ":") {
-		return ""
-	}
-	k := slices.Index(n.ips, ip)
-	if k < 0 {
-		return ""
-	}
-	return n.ips[1-k]
-}
-
-// complete gives an address with a host name the IP and alias that are known for its port.
-func (t *nameTable) complete(a replication.Addr) replication.Addr {
-	n := t.known[strings.ToLower(a.Host)]
-	if n == nil || len(n.ips) == 0 {
-		return a
-	}
-	a.IP = n.ipFor(a.Port)
-	return a.WithAlias(n.otherFamily(a.IP))
-}
-
-// addresses is the number of IPs that are known for a host name.
-func (t *nameTable) addresses(host string) int {
-	n := t.known[strings.ToLower(host)]
-	if n == nil {
-		return 0
-	}
-	return len(n.ips)
-}
-
-// rotate returns a with the IP whose turn it is in the given round.
-func (t *nameTable) rotate(a replication.Addr, round int) replication.Addr {
-	n := t.known[strings.ToLower(a.Host)]
-	if n == nil || len(n.ips) == 0 {
-		return a
-	}
-	return replication.Addr{Host: a.Host, IP: n.ips[round%len(n.ips)], Port: a.Port}
-}
-
 // noteAddresses updates the alias of i after a lookup, and remembers where i is connected.
 func (c *Core) noteAddresses(i *instance) {
 	i.noteReached()
 	old := i.addr
-	i.addr = old.WithAlias(i.boundName.otherFamily(old.IP))
+	i.addr = old.WithAlias(i.boundName.OtherFamily(old.IP))
 	if i.addr == old {
 		return
 	}
@@ -116,21 +51,16 @@ func (c *Core) noteAddresses(i *instance) {
 
 // noteReached makes the IP at which i is connected the first choice for its name and port.
 func (i *instance) noteReached() {
-	n := i.boundName
-	if n == nil || !i.connected() || !slices.Contains(n.ips, i.addr.IP) || n.ipFor(i.addr.Port) == i.addr.IP {
-		return
+	if i.boundName != nil && i.connected() {
+		i.boundName.NoteReached(i.addr)
 	}
-	if n.reached == nil {
-		n.reached = map[int]string{}
-	}
-	n.reached[i.addr.Port] = i.addr.IP
 }
 
 // alternatives returns the other IPs at which the instance behind l may be reached.
 func (c *Core) alternatives(l *link) []string {
 	i := l.users[0]
 	n := i.boundName
-	if n == nil || len(n.ips) < 2 || !c.resolveHostnames {
+	if n == nil || len(n.IPs) < 2 || !c.resolveHostnames {
 		return nil
 	}
 	// The host is up and the process is not. An unresponsive alternative would delay the rapid
@@ -140,7 +70,7 @@ func (c *Core) alternatives(l *link) []string {
 		return nil
 	}
 	var ips []string
-	for _, ip := range n.ips {
+	for _, ip := range n.IPs {
 		if ip != i.addr.IP && !i.isAnotherServer(ip) {
 			ips = append(ips, ip)
 		}

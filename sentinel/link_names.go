@@ -2,95 +2,22 @@ package sentinel
 
 import (
 	"slices"
-	"strings"
-	"time"
 
 	"gosentinel/conf"
 	"gosentinel/internal/base/invariant"
 	"gosentinel/internal/base/ordered"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/names"
 )
 
-// Bounds of the host names remembered: far more than any set-up has. Names that
-// no instance bears are forgotten first, the one mentioned longest ago.
-const (
-	maxNames     = 65536
-	maxIdleNames = 1024
-)
-
-// nameTable remembers what host names last resolved to.
-//
-// Rule: R-10, B-1124.
-type nameTable struct {
-	known map[string]*hostName
-	idle  hostName // ring of those that nobody bears, from the one mentioned last
-	idles int
-}
-
-type hostName struct {
-	host  string // lower case
-	newer *hostName
-	older *hostName // in the ring; nil = somebody bears it
-
-	ips          []string
-	asking       bool
-	askedAt      time.Duration
-	again        bool          // another lookup follows the one in flight
-	checkedAt    time.Duration // start of the last lookup that has returned; never
-	failed       bool          // that lookup returned no IP …
-	unresponsive bool          // … after lookupPatience or longer
-
-	reached  map[int]string // by port: the IP to use instead of the first (B-1128)
-	formerIP string         // the last IP that the name has lost, unless it has it again (M-7)
-	relinked []int          // ports of the masters whose links at formerIP this Sentinel has closed
-
-	latest      []string  // all IPs of the last successful lookup
-	inSettings  bool      // a candidate or zone-of line uses it
-	candidateOf []*master // those with a candidate line that wait for the lookup in flight
-
-	instances []*instance // in any order
-	// waiting are the peers, by master and run id, that gave it as the name of a
-	// master when it had no IP, or have since said something else.
+// nameUsers is what the core attaches to a cached host name.
+type nameUsers struct {
+	instances   []*instance // in any order
+	candidateOf []*master   // those with a candidate line that wait for the lookup in flight
+	// waiting holds the peers, by master and run ID, that announced the name as a master's before it
+	// had an IP. A peer may have announced something else since.
 	waiting ordered.Map[string, *peer]
-}
-
-func (t *nameTable) init() {
-	t.known = map[string]*hostName{}
-	t.idle.newer, t.idle.older = &t.idle, &t.idle
-}
-
-func (t *nameTable) has(host string) bool { return t.known[strings.ToLower(host)] != nil }
-
-// ip is the IP that host last resolved to, "" if none.
-func (t *nameTable) ip(host string) string {
-	if n := t.known[strings.ToLower(host)]; n != nil && len(n.ips) > 0 {
-		return n.ips[0]
-	}
-	return ""
-}
-
-// rest puts a name that nobody bears in front of the others, and forgets the
-// last of them when there are too many.
-func (t *nameTable) rest(n *hostName) {
-	t.wake(n)
-	n.older, n.newer = t.idle.older, &t.idle
-	n.older.newer, t.idle.older = n, n
-	if t.idles++; t.idles > maxIdleNames {
-		last := t.idle.newer
-		t.wake(last)
-		delete(t.known, last.host)
-	}
-}
-
-// wake takes a name out of those that nobody bears.
-func (t *nameTable) wake(n *hostName) {
-	if n.older == nil {
-		return
-	}
-	n.older.newer, n.newer.older = n.newer, n.older
-	n.older, n.newer = nil, nil
-	t.idles--
 }
 
 // address makes the address of host and port from what is known now. It is
@@ -105,7 +32,7 @@ func (c *Core) address(host string, port int) (replication.Addr, bool) {
 
 // addressAsKnown is address for what may not be remembered: no lookup is begun.
 func (c *Core) addressAsKnown(host string, port int) (replication.Addr, bool) {
-	return c.addressBy(host, port, c.names.ip)
+	return c.addressBy(host, port, c.names.IP)
 }
 
 func (c *Core) addressBy(host string, port int, ip func(host string) string) (replication.Addr, bool) {
@@ -118,45 +45,34 @@ func (c *Core) addressBy(host string, port int, ip func(host string) string) (re
 	if !c.resolveHostnames {
 		return replication.Addr{}, false
 	}
-	return c.names.complete(replication.Addr{Host: host, IP: ip(host), Port: port}), true
+	return c.names.Complete(replication.Addr{Host: host, IP: ip(host), Port: port}), true
 }
 
 // lookup is the IP that host last resolved to, "" if none; the mention of a
 // name without an IP begins its lookup.
 func (c *Core) lookup(host string) string {
-	key := strings.ToLower(host)
-	n := c.names.known[key]
+	n := c.names.Add(host)
 	if n == nil {
-		if len(c.names.known) >= maxNames {
-			return ""
-		}
-		n = &hostName{host: key, askedAt: never, checkedAt: never}
-		c.names.known[key] = n
+		return ""
 	}
-	// A mention too keeps it from being the next to be forgotten.
-	if len(n.instances) == 0 {
-		c.names.rest(n)
-	}
-	if len(n.ips) == 0 {
+	if len(n.IPs) == 0 {
 		c.askAgain(host, n)
 		return ""
 	}
-	return n.ips[0]
+	return n.IPs[0]
 }
 
 // askAgain begins a lookup unless the last one was begun a moment ago.
-func (c *Core) askAgain(host string, n *hostName) {
-	if n.askedAt == never || c.now.Mono-n.askedAt >= c.params.PingPeriod {
+func (c *Core) askAgain(host string, n *names.Entry[nameUsers]) {
+	if n.IsOlderThan(c.now.Mono, c.params.PingPeriod) {
 		c.resolve(host, n)
 	}
 }
 
-func (c *Core) resolve(host string, n *hostName) {
-	if n.asking {
-		return
+func (c *Core) resolve(host string, n *names.Entry[nameUsers]) {
+	if n.StartLookup(c.now.Mono) {
+		c.emitNow(Resolve{Host: host})
 	}
-	n.asking, n.askedAt = true, c.now.Mono
-	c.emitNow(Resolve{Host: host})
 }
 
 // refreshName looks up again, in the background, the name of an instance that
@@ -171,7 +87,7 @@ func (c *Core) refreshName(l *link) {
 	}
 	ip := c.lookup(host)
 	if ip != "" && l.cmd.state != connUp {
-		c.renumber(l, c.names.complete(l.users[0].addr).IP)
+		c.renumber(l, c.names.Complete(l.users[0].addr).IP)
 	}
 	c.renewLookup(host)
 }
@@ -180,7 +96,7 @@ func (c *Core) refreshName(l *link) {
 //
 // Rule: R-10.
 func (c *Core) renewLookup(host string) {
-	if n := c.names.known[strings.ToLower(host)]; n != nil {
+	if n := c.names.Find(host); n != nil {
 		c.askAgain(host, n)
 	}
 }
@@ -190,17 +106,16 @@ func (c *Core) renewLookup(host string) {
 //
 // Rule: R-10, B-1125.
 func (c *Core) resolved(in Resolved) {
-	n := c.names.known[strings.ToLower(in.Host)]
+	n := c.names.Find(in.Host)
 	// A failed lookup keeps the last IPs: a DNS outage must not make an instance unreachable.
 	// While all instances are connected, only the first failure is logged.
-	if len(in.IPs) == 0 && (n == nil || !n.failed || !n.allConnected()) {
+	if len(in.IPs) == 0 && (n == nil || !n.Failed || !allConnected(n)) {
 		c.logLine(event.LevelWarning, "Failed to resolve hostname '"+in.Host+"'")
 	}
 	if n != nil {
-		c.settingNameResolved(n, in.IPs)
-		n.asking, n.checkedAt, n.failed = false, n.askedAt, len(in.IPs) == 0
-		n.unresponsive = n.failed && c.now.Mono-n.askedAt >= lookupPatience
-		if !n.failed && !n.partialAnswer(in.IPs) {
+		c.settingNameResolved(n)
+		n.FinishLookup(c.now.Mono, in.IPs)
+		if !n.Failed && !n.Users.partialAnswer(in.IPs) {
 			c.applyIPs(n, in.IPs)
 		}
 	}
@@ -210,18 +125,17 @@ func (c *Core) resolved(in Resolved) {
 	}
 	// After applyIPs, so that what peers said is compared with the current IP.
 	c.hearAgain(n)
-	if n.again {
-		n.again = false
+	if n.TakeRepeat() {
 		c.resolve(in.Host, n)
 	}
-	for _, i := range n.instances {
+	for _, i := range n.Users.instances {
 		c.nameChecked(i)
 	}
 }
 
 // allConnected reports whether n is in use and all its instances are connected.
-func (n *hostName) allConnected() bool {
-	return (len(n.instances) > 0 || n.inSettings) && !slices.ContainsFunc(n.instances, func(i *instance) bool { return !i.connected() })
+func allConnected(n *names.Entry[nameUsers]) bool {
+	return (len(n.Users.instances) > 0 || n.InSettings) && !slices.ContainsFunc(n.Users.instances, func(i *instance) bool { return !i.connected() })
 }
 
 // bindName notes by which host name i is known now; an IP is none. It is called
@@ -231,10 +145,10 @@ func (c *Core) bindName(i *instance) {
 	if isLiteral(i.addr.Host) {
 		return
 	}
-	if n := c.names.known[strings.ToLower(i.addr.Host)]; n != nil {
-		c.names.wake(n)
-		i.boundName, i.bearsAt = n, len(n.instances)
-		n.instances = append(n.instances, i)
+	if n := c.names.Find(i.addr.Host); n != nil {
+		c.names.Pin(n)
+		i.boundName, i.bearsAt = n, len(n.Users.instances)
+		n.Users.instances = append(n.Users.instances, i)
 	}
 }
 
@@ -244,23 +158,22 @@ func (c *Core) unbindName(i *instance) {
 	if n == nil {
 		return
 	}
-	invariant.That(n.instances[i.bearsAt] == i, "R-10", "%s is indexed under another instance's host name entry", i.name)
-	last := len(n.instances) - 1
-	moved := n.instances[last]
-	n.instances[i.bearsAt], moved.bearsAt = moved, i.bearsAt
-	n.instances[last] = nil
-	n.instances = n.instances[:last]
+	invariant.That(n.Users.instances[i.bearsAt] == i, "R-10", "%s is indexed under another instance's host name entry", i.name)
+	last := len(n.Users.instances) - 1
+	moved := n.Users.instances[last]
+	n.Users.instances[i.bearsAt], moved.bearsAt = moved, i.bearsAt
+	n.Users.instances[last] = nil
+	n.Users.instances = n.Users.instances[:last]
 	i.boundName = nil
 	if last == 0 {
-		c.names.rest(n)
+		c.names.Unpin(n)
 	}
 }
 
 // applyIPs records what n resolves to and moves its instances there.
-func (c *Core) applyIPs(n *hostName, ips []string) {
-	hasMoved := n.noteMove(ips)
-	n.setIPs(ips)
-	bearers := slices.Clone(n.instances) // merging may remove some
+func (c *Core) applyIPs(n *names.Entry[nameUsers], ips []string) {
+	hasMoved := n.SetIPs(ips)
+	bearers := slices.Clone(n.Users.instances) // merging may remove some
 	for _, i := range bearers {
 		c.followName(i, n, ips)
 		c.noteAddresses(i)
@@ -271,21 +184,6 @@ func (c *Core) applyIPs(n *hostName, ips []string) {
 			c.shareServerIPs(i.of)
 		}
 	}
-}
-
-// noteMove updates formerIP before n gets ips, and reports whether its first IP changes.
-func (n *hostName) noteMove(ips []string) bool {
-	if slices.Contains(ips, n.formerIP) {
-		n.formerIP = ""
-	}
-	if len(n.ips) == 0 {
-		return true
-	}
-	if slices.Contains(ips, n.ips[0]) {
-		return false
-	}
-	n.formerIP, n.relinked = n.ips[0], nil
-	return true
 }
 
 // renumber gives the instance behind a link its new IP, and lets it be
@@ -303,7 +201,7 @@ func (c *Core) renumber(l *link, ip string) {
 func (c *Core) setIP(l *link, ip string) {
 	for _, i := range l.users {
 		old := i.addr
-		i.addr = old.WithAlias(i.boundName.otherFamily(ip))
+		i.addr = old.WithAlias(i.boundName.OtherFamily(ip))
 		i.addr.IP = ip
 		switch i.kind {
 		case kindMaster:
@@ -358,7 +256,7 @@ func (c *Core) mergeReplicas(m *master) {
 			keep.addr.Host = named.addr.Host
 			c.renameReplica(&keep.instance)
 			c.bindName(&keep.instance)
-			keep.addr = keep.addr.WithAlias(keep.boundName.otherFamily(keep.addr.IP))
+			keep.addr = keep.addr.WithAlias(keep.boundName.OtherFamily(keep.addr.IP))
 			keep.noteReached()
 			c.removeReplica(m, lose)
 			k = -1 // the list has changed

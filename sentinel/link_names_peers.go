@@ -28,7 +28,7 @@ func (c *Core) serverIPs(m *master) map[string]string {
 		if ips == nil {
 			ips = map[string]string{}
 		}
-		ips[i.boundName.host] = i.addr.IP
+		ips[i.boundName.Host] = i.addr.IP
 	})
 	return ips
 }
@@ -56,7 +56,7 @@ func (p *peer) ipOf(a replication.Addr) string {
 	// The report is outdated if this Sentinel has seen the name leave that IP, or has another server there.
 	contradicts := func(i *instance) bool {
 		if equalFold(i.addr.Host, a.Host) {
-			return i.boundName != nil && i.boundName.formerIP == ip
+			return i.boundName != nil && i.boundName.FormerIP == ip
 		}
 		return i.addr.Port == a.Port && i.addr.HasIP(ip)
 	}

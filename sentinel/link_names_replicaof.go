@@ -9,6 +9,7 @@ import (
 	"gosentinel/internal/rules/membership"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/names"
 )
 
 // This file decides whether a replica follows its master by name or by IP. A server blocks while it
@@ -42,12 +43,12 @@ func (c *Core) hasLastingIP(m *master, a replication.Addr) bool {
 // dnsFails reports whether the name of a connected server does not resolve promptly. One name is
 // enough, because a host resolves its own name without DNS.
 func (c *Core) dnsFails(m *master) bool {
-	return m.anyConnectedName(func(n *hostName) bool {
-		return n.failed || n.asking && c.now.Mono-n.askedAt >= slowLookup
+	return m.anyConnectedName(func(n *names.Entry[nameUsers]) bool {
+		return n.Failed || n.InFlight && c.now.Mono-n.StartedAt >= slowLookup
 	})
 }
 
-func (m *master) anyConnectedName(matches func(*hostName) bool) bool {
+func (m *master) anyConnectedName(matches func(*names.Entry[nameUsers]) bool) bool {
 	has := func(i *instance) bool { return i.boundName != nil && i.connected() && matches(i.boundName) }
 	return has(&m.instance) || slices.ContainsFunc(m.replicas, func(r *replica) bool { return has(&r.instance) })
 }
@@ -90,7 +91,7 @@ func (c *Core) awaitsDNSCheck(m *master) bool {
 	if !m.mayFollowIPs() || c.dnsFails(m) {
 		return false
 	}
-	return m.anyConnectedName(func(n *hostName) bool { return n.asking })
+	return m.anyConnectedName(func(n *names.Entry[nameUsers]) bool { return n.InFlight })
 }
 
 // followsDeadIP reports whether r follows an IP that the master's name may have had, and that belongs to
@@ -114,7 +115,7 @@ func (r *replica) followsDeadIP() bool {
 // followsFormerIP reports whether r follows the IP that this Sentinel has seen the master's name lose.
 func (r *replica) followsFormerIP() bool {
 	n := r.of.boundName
-	return n != nil && n.formerIP != "" && r.info.MasterHost == n.formerIP && r.info.MasterPort == r.of.addr.Port
+	return n != nil && n.FormerIP != "" && r.info.MasterHost == n.FormerIP && r.info.MasterPort == r.of.addr.Port
 }
 
 // needsMasterIP reports whether r follows m, but would do better with the IP that this Sentinel knows.
@@ -153,6 +154,6 @@ func (c *Core) considerFollowingByIP(m *master, r *replica) {
 // mayBeUnresolvedService reports whether a is an IP, and a declared server's Service has none yet.
 func (c *Core) mayBeUnresolvedService(m *master, a replication.Addr) bool {
 	return isLiteral(a.Host) && slices.ContainsFunc(m.options.Servers.Endpoints(), func(e conf.Endpoint) bool {
-		return membership.IsServiceName(e.Host) && c.names.ip(e.Host) == ""
+		return membership.IsServiceName(e.Host) && c.names.IP(e.Host) == ""
 	})
 }

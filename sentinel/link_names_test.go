@@ -198,7 +198,7 @@ func TestNamesAreBorne(t *testing.T) {
 	st.Masters[0].Sentinels = []conf.Peer{{Addr: conf.Endpoint{Host: "s1", Port: 26379}, RunID: peerID(0)}}
 	w := newWires(t, st) // whose every step checks who bears what
 	m := w.c.masters[0]
-	bearers := func(host string) int { return len(w.c.names.known[host].instances) }
+	bearers := func(host string) int { return len(w.c.names.Entries()[host].Users.instances) }
 	for i, host := range []string{"db1", "db2", "db3", "s1"} {
 		require.Equal(t, 1, bearers(host))
 		w.put(Resolved{Host: host, IPs: []string{"10.0.0." + string(rune('1'+i))}})

@@ -7,6 +7,7 @@ import (
 
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/names"
 )
 
 // Clients and replicas resolve an announced host name themselves, so a link must lead to
@@ -16,18 +17,14 @@ import (
 //
 // Rule: B-1125, B-1126.
 
-// lookupPatience is how long a failover waits for one lookup. A name server that fails
-// after this long is not waited for again until it has answered.
-const lookupPatience = 2 * time.Second
-
 // resolveAgain makes sure that a lookup of i's name starts now or, if one is in flight,
 // as soon as that has returned.
 func (c *Core) resolveAgain(i *instance) {
 	n := i.boundName
 	switch {
 	case n == nil || !c.resolveHostnames:
-	case n.asking:
-		n.again = n.again || n.askedAt < c.now.Mono
+	case n.InFlight:
+		n.RepeatLookup(c.now.Mono)
 	default:
 		c.resolve(i.addr.Host, n)
 	}
@@ -48,7 +45,7 @@ func (c *Core) watchName(l *link) {
 	if !m.connected() || m.link.silence(c) >= c.params.PingPeriod || m.sdown || i.replica != nil && i.replica.stray() {
 		period = c.params.PingPeriod
 	}
-	if c.now.Mono-n.askedAt >= period {
+	if c.now.Mono-n.StartedAt >= period {
 		c.resolve(i.addr.Host, n)
 	}
 }
@@ -59,11 +56,11 @@ func (c *Core) watchName(l *link) {
 // Rule: B-1126.
 func (c *Core) recheckName(r *replica) {
 	m := r.of
-	if n := r.boundName; n != nil && (m.sdown || m.failover.state != stateNone) && n.askedAt < c.freshSince(m) {
+	if n := r.boundName; n != nil && (m.sdown || m.failover.state != stateNone) && n.StartedAt < c.freshSince(m) {
 		c.resolveAgain(&r.instance)
 	}
 	// The replica's name may be this host's own, which shows nothing about DNS (M-7).
-	if n := m.boundName; n != nil && m.failover.kind.coordinates() && m.mayFollowIPs() && n.askedAt < c.freshSince(m) {
+	if n := m.boundName; n != nil && m.failover.kind.coordinates() && m.mayFollowIPs() && n.StartedAt < c.freshSince(m) {
 		c.resolveAgain(&m.instance)
 	}
 }
@@ -72,7 +69,7 @@ func (c *Core) recheckName(r *replica) {
 // started at or after since has returned.
 func (i *instance) awaitsLookup(since time.Duration) bool {
 	n := i.boundName
-	return n != nil && n.asking && !n.unresponsive && n.checkedAt < since && !i.of.hasServiceIP(i.addr)
+	return n != nil && n.InFlight && !n.Unresponsive && n.CheckedAt < since && !i.of.hasServiceIP(i.addr)
 }
 
 // nameUnchecked reports whether i's name has not been resolved since the connection was
@@ -86,7 +83,7 @@ func (i *instance) nameUnchecked() bool { return i.awaitsLookup(i.link.cmd.upAt)
 //
 // Rule: B-1126.
 func (c *Core) awaitsNames(m *master, best *replica) bool {
-	if c.announceHostnames && best.awaitsLookup(max(c.freshSince(m), best.link.cmd.upAt)) && c.now.Mono-best.boundName.askedAt < lookupPatience {
+	if c.announceHostnames && best.awaitsLookup(max(c.freshSince(m), best.link.cmd.upAt)) && c.now.Mono-best.boundName.StartedAt < names.LookupPatience {
 		return true
 	}
 	return slices.ContainsFunc(m.replicas, func(r *replica) bool {
@@ -94,11 +91,11 @@ func (c *Core) awaitsNames(m *master, best *replica) bool {
 	})
 }
 
-// partialAnswer reports whether ips lack the address family of a working connection to n.
+// partialAnswer reports whether ips lack the address family of a working connection to the name.
 // Resolvers return one family alone when the query for the other fails, which is no move.
-func (n *hostName) partialAnswer(ips []string) bool {
+func (u *nameUsers) partialAnswer(ips []string) bool {
 	isIPv6 := func(ip string) bool { return strings.Contains(ip, ":") }
-	return slices.ContainsFunc(n.instances, func(i *instance) bool {
+	return slices.ContainsFunc(u.instances, func(i *instance) bool {
 		return i.connected() && !i.sdown && !slices.ContainsFunc(ips, func(ip string) bool { return isIPv6(ip) == isIPv6(i.addr.IP) })
 	})
 }
@@ -108,13 +105,13 @@ func (n *hostName) partialAnswer(ips []string) bool {
 // and a DNS change must not move them without an election.
 //
 // Rule: B-1125.
-func (c *Core) followName(i *instance, n *hostName, ips []string) {
-	l, ip := i.link, n.ipFor(i.addr.Port)
+func (c *Core) followName(i *instance, n *names.Entry[nameUsers], ips []string) {
+	l, ip := i.link, n.IPFor(i.addr.Port)
 	switch {
 	case !i.connected():
 		c.renumber(l, ip)
 	case slices.Contains(ips, i.addr.IP):
-		l.cmd.nameConfirmed = l.cmd.nameConfirmed || n.checkedAt >= l.cmd.upAt
+		l.cmd.nameConfirmed = l.cmd.nameConfirmed || n.CheckedAt >= l.cmd.upAt
 	case c.announceHostnames || !l.cmd.nameConfirmed:
 		c.logLine(event.LevelWarning, "Host name "+i.addr.Host+" of "+i.describe(c)+" now resolves to "+ip+" instead of "+i.addr.IP+": reconnecting")
 		// The last INFO describes the server at the old IP.

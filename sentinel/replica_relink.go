@@ -85,7 +85,7 @@ func (c *Core) considerStalledLink(m *master, r *replica) {
 // Rule: M-7.
 func (c *Core) closeLinksOfFormerIP(m *master, r *replica) {
 	n := m.boundName
-	if n == nil || n.formerIP == "" || slices.Contains(n.relinked, m.addr.Port) || m.sync.record.Twin(&m.info) == nil {
+	if n == nil || n.FormerIP == "" || slices.Contains(n.Relinked, m.addr.Port) || m.sync.record.Twin(&m.info) == nil {
 		return
 	}
 	// The command closes the working links too. They reconnect immediately, but a full sync would start over.
@@ -93,8 +93,8 @@ func (c *Core) closeLinksOfFormerIP(m *master, r *replica) {
 	if hasFullSync || !m.connected() || !c.mayRepairLink(m, r) {
 		return
 	}
-	n.relinked = append(n.relinked, m.addr.Port)
-	c.logLine(event.LevelNotice, "Closing the replication links of "+m.describe(c)+", because it still has links at its former IP "+n.formerIP)
+	n.Relinked = append(n.Relinked, m.addr.Port)
+	c.logLine(event.LevelNotice, "Closing the replication links of "+m.describe(c)+", because it still has links at its former IP "+n.FormerIP)
 	c.sendGated(&m.link.cmd, pending{is: sendRelink, inst: &m.instance}, []string{m.rename("CLIENT"), "KILL", "TYPE", "slave"})
 }
 

@@ -107,29 +107,23 @@ func (r *rig) look(in Input) (compare func([]Effect)) {
 func requireNames(t *testing.T, c *Core) {
 	t.Helper()
 	bearers := 0
-	for _, n := range c.names.known {
-		for k, i := range n.instances {
+	for _, n := range c.names.Entries() {
+		for k, i := range n.Users.instances {
 			require.True(t, i.boundName == n && i.bearsAt == k, "%s bears another name", i.name)
 		}
-		bearers += len(n.instances)
+		bearers += len(n.Users.instances)
 	}
 	for _, m := range c.masters {
 		m.eachInstance(func(i *instance) {
-			if n := c.names.known[strings.ToLower(i.addr.Host)]; n != nil && !isLiteral(i.addr.Host) {
+			if n := c.names.Find(i.addr.Host); n != nil && !isLiteral(i.addr.Host) {
 				require.True(t, i.boundName == n, "%s does not bear its name", i.name)
 				bearers--
 			}
 		})
 	}
 	require.Zero(t, bearers, "names are borne by instances that are gone")
-	idle := 0
-	for n := c.names.idle.newer; n != &c.names.idle; n = n.newer {
-		require.True(t, c.names.known[n.host] == n && len(n.instances) == 0 && n.newer.older == n, "%s is no idle name", n.host)
-		idle++
-	}
-	require.Equal(t, idle, c.names.idles)
-	for _, n := range c.names.known {
-		require.Equal(t, len(n.instances) > 0, n.older == nil, "%s", n.host)
+	for _, n := range c.names.Entries() {
+		require.Equal(t, len(n.Users.instances) > 0, n.Pinned(), "%s", n.Host)
 	}
 }
 

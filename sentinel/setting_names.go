@@ -1,14 +1,12 @@
 package sentinel
 
 import (
-	"math"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/replication"
+	"gosentinel/sentinel/internal/names"
 )
 
 // The candidate and zone-of settings may name a server by a host name while Sentinel knows
@@ -16,16 +14,6 @@ import (
 // result is only compared, and is never connected to or announced.
 //
 // Rule: G-85, G-87.
-
-// isHostName reports whether the key of a zone-of line, or the host of a candidate, is
-// neither an IP nor a network.
-func isHostName(host string) bool { return !strings.Contains(host, "/") && !isLiteral(host) }
-
-// candidateHost splits the key of a candidate line, which conf has validated.
-func candidateHost(p conf.Pair) (host, port string) {
-	colon := strings.LastIndexByte(p.Key, ':')
-	return strings.Trim(p.Key[:colon], "[]"), p.Key[colon+1:]
-}
 
 // resolveSettingNames keeps the IPs of those names current. It runs in each step of m.
 func (c *Core) resolveSettingNames(m *master) {
@@ -38,10 +26,10 @@ func (c *Core) resolveSettingNames(m *master) {
 		since = max(since, r.link.cmd.upAt)
 	}
 	for _, p := range m.options.Candidates {
-		host, _ := candidateHost(p)
+		host, _ := names.CandidateHost(p)
 		c.resolveSettingName(host, since)
-		if n := c.names.known[host]; n != nil && n.asking && !slices.Contains(n.candidateOf, m) {
-			n.candidateOf = append(n.candidateOf, m)
+		if n := c.names.Entries()[host]; n != nil && n.InFlight && !slices.Contains(n.Users.candidateOf, m) {
+			n.Users.candidateOf = append(n.Users.candidateOf, m)
 		}
 	}
 	for _, p := range c.general.Zones {
@@ -51,22 +39,19 @@ func (c *Core) resolveSettingNames(m *master) {
 
 // resolveSettingName starts a lookup of host unless one has started at or after since.
 func (c *Core) resolveSettingName(host string, since time.Duration) {
-	if n := c.names.known[host]; n != nil && n.inSettings && n.askedAt >= since || !isHostName(host) {
+	if n := c.names.Entries()[host]; n != nil && n.InSettings && n.StartedAt >= since || !names.IsHostName(host) {
 		return
 	}
 	c.lookup(host)
-	if n := c.names.known[host]; n != nil {
-		n.inSettings = true
+	if n := c.names.Entries()[host]; n != nil {
+		n.InSettings = true
 		c.askAgain(host, n)
 	}
 }
 
-// settingNameResolved records the result of a lookup, and re-evaluates the masters whose choice of a replica depends on it.
-func (c *Core) settingNameResolved(n *hostName, ips []string) {
-	if len(ips) > 0 {
-		n.latest = slices.Clone(ips) // a recording cannot hold slices that share memory
-	}
-	for _, m := range n.candidateOf {
+// settingNameResolved re-evaluates the masters whose choice of a replica depends on a lookup that has returned.
+func (c *Core) settingNameResolved(n *names.Entry[nameUsers]) {
+	for _, m := range n.Users.candidateOf {
 		if m.gone {
 			continue
 		}
@@ -75,57 +60,15 @@ func (c *Core) settingNameResolved(n *hostName, ips []string) {
 		}
 		c.touch(&m.node)
 	}
-	n.candidateOf = nil
-}
-
-// isHost reports whether host, a lower-case name or a canonical IP from a setting, is the host of a.
-func (c *Core) isHost(host string, a replication.Addr) bool {
-	if host == a.IP || equalFold(host, a.Host) {
-		return true
-	}
-	if n := c.names.known[host]; n != nil && slices.Contains(n.latest, a.IP) {
-		return true
-	}
-	n := c.names.known[strings.ToLower(a.Host)] // a name can have several IPs
-	return n != nil && slices.Contains(n.latest, host)
-}
-
-// isCandidate reports whether a candidate line is about the server at a.
-func (c *Core) isCandidate(p conf.Pair, a replication.Addr) bool {
-	host, port := candidateHost(p)
-	return port == itoa(a.Port) && c.isHost(host, a)
-}
-
-// zoneMatch is how closely the key of a zone-of line matches a: the prefix length of a
-// network, more than any such for a host, and -1 if it does not match.
-func (c *Core) zoneMatch(key string, a replication.Addr) int {
-	if c.isHost(key, a) {
-		return math.MaxInt
-	}
-	if !strings.Contains(key, "/") {
-		return -1
-	}
-	ip, _ := netip.ParseAddr(a.IP)
-	if network, err := netip.ParsePrefix(key); err == nil && network.Contains(ip) {
-		return network.Bits()
-	}
-	return -1
-}
-
-// awaitsFirstLookup reports whether host is a name whose first lookup has not returned.
-func (c *Core) awaitsFirstLookup(host string) bool {
-	if n := c.names.known[host]; n != nil {
-		return n.checkedAt == never
-	}
-	return isHostName(host) && len(c.names.known) < maxNames
+	n.Users.candidateOf = nil
 }
 
 // mayBeExcluded reports whether r could be the server that a `never` line names. A failed
 // lookup ends the doubt, because a mistyped name must not prevent every failover.
 func (c *Core) mayBeExcluded(r *replica) bool {
 	return slices.ContainsFunc(r.of.options.Candidates, func(p conf.Pair) bool {
-		host, port := candidateHost(p)
-		return p.Value == notPreferred && port == itoa(r.addr.Port) && c.awaitsFirstLookup(host)
+		host, port := names.CandidateHost(p)
+		return p.Value == notPreferred && port == itoa(r.addr.Port) && c.names.AwaitsFirstLookup(host)
 	})
 }
 
@@ -133,9 +76,9 @@ func (c *Core) mayBeExcluded(r *replica) bool {
 // Those of a cluster apply to all its shards, and are reported for the first.
 func (c *Core) unmatchedCandidates(m *master) (texts []string) {
 	for _, p := range m.options.Candidates {
-		host, _ := candidateHost(p)
-		if !c.awaitsFirstLookup(host) && c.lacks(m.family(), m, func(i *instance) bool { return i.kind != kindPeer && c.isCandidate(p, i.addr) }) {
-			texts = append(texts, "candidate "+p.Key+" "+p.Value+" has no effect: "+c.whyUnmatched(host, "server of "+m.familyName()))
+		host, _ := names.CandidateHost(p)
+		if !c.names.AwaitsFirstLookup(host) && c.lacks(m.family(), m, func(i *instance) bool { return i.kind != kindPeer && c.names.IsCandidate(p, i.addr) }) {
+			texts = append(texts, "candidate "+p.Key+" "+p.Value+" has no effect: "+c.names.WhyUnmatched(host, "server of "+m.familyName()))
 		}
 	}
 	return texts
@@ -154,8 +97,8 @@ func (c *Core) unmatchedZones(m *master) (texts []string) {
 		}
 	}
 	for _, p := range c.general.Zones {
-		if !c.awaitsFirstLookup(p.Key) && c.lacks(c.masters, m, func(i *instance) bool { return c.zoneMatch(p.Key, i.addr) >= 0 }) {
-			texts = append(texts, "zone-of "+p.Key+" "+p.Value+" has no effect: "+c.whyUnmatched(p.Key, "server or Sentinel"))
+		if !c.names.AwaitsFirstLookup(p.Key) && c.lacks(c.masters, m, func(i *instance) bool { return c.names.ZoneMatch(p.Key, i.addr) >= 0 }) {
+			texts = append(texts, "zone-of "+p.Key+" "+p.Value+" has no effect: "+c.names.WhyUnmatched(p.Key, "server or Sentinel"))
 		}
 	}
 	return texts
@@ -180,14 +123,4 @@ func (c *Core) lacks(masters []*master, m *master, matches func(*instance) bool)
 		o.eachInstance(func(i *instance) { found = found || matches(i) })
 		return found
 	})
-}
-
-func (c *Core) whyUnmatched(host, what string) string {
-	why := "it matches no known " + what
-	if n := c.names.known[host]; n != nil && len(n.latest) == 0 {
-		why = "the host name does not resolve"
-	} else if n != nil {
-		why = "the host name resolves to " + strings.Join(n.latest, ", ") + ", and no known " + what + " has that address"
-	}
-	return why + ". Correct or remove the setting"
 }
