@@ -227,7 +227,7 @@ func (c *Core) findMaster(host string, port int64) *master {
 	} else if c.resolveHostnames {
 		a = c.names.Complete(a)
 	}
-	return c.byAddr.find(a)
+	return c.byAddr.Find(a)
 }
 
 // simulateFailure chooses where this Sentinel is to die.

@@ -149,7 +149,7 @@ func TestRemove(t *testing.T) {
 	require.Empty(t, st.Masters)
 	require.Empty(t, r.c.conns)
 	require.Empty(t, r.c.peerLink)
-	require.Nil(t, r.c.byAddr.find(m.addr))
+	require.Nil(t, r.c.byAddr.Find(m.addr))
 	require.Equal(t, 1, r.c.deadlines.Len(), "only the script queue is left")
 }
 

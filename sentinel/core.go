@@ -48,7 +48,7 @@ type Core struct {
 
 	masters []*master // in the order they were added
 	byName  map[string]*master
-	byAddr  addrIndex
+	byAddr  names.Index[*master]
 	names   names.Cache[nameUsers]
 	linkTable
 	guides map[LinkID]*guide // the servers that demoted masters replicate from, while they are queried
@@ -132,7 +132,7 @@ func New(now Stamp, boot conf.State, seed uint64) (*Core, error) {
 	if boot.Leases {
 		c.bootLeases = now.Mono + leaseBoot
 	}
-	c.byAddr.init()
+	c.byAddr.Init()
 	c.names.Init()
 	// Over all masters before any is loaded: without a leader-epoch line a ballot starts at this
 	// epoch (E-21).

@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
-	"gosentinel/replication"
 )
 
 // loaded is a state with every field that the file may hold.
@@ -174,38 +173,4 @@ func TestStartAnnouncesMasters(t *testing.T) {
 	got := told(c.Start())
 	require.Equal(t, "persist", got[0])
 	require.Regexp(t, `^\* Sentinel ID is [0-9a-f]{40} \*$`, got[1])
-}
-
-// Rule: C-60, B-1122, K-2.3.
-func TestAddrIndex(t *testing.T) {
-	var x addrIndex
-	x.init()
-	at := func(host, ip string, port int) *master {
-		m := &master{}
-		m.addr = replication.Addr{Host: host, IP: ip, Port: port}
-		x.add(m)
-		return m
-	}
-	a := at("10.0.0.1", "10.0.0.1", 1)
-	b := at("10.0.0.1", "10.0.0.1", 1)
-	n := at("DB.example", "", 1)
-	find := func(host, ip string, port int) *master {
-		return x.find(replication.Addr{Host: host, IP: ip, Port: port})
-	}
-	require.Same(t, a, find("x", "10.0.0.1", 1))
-	require.Nil(t, find("x", "10.0.0.1", 2))
-	require.Nil(t, find("x", "", 1))
-	require.Same(t, n, find("db.EXAMPLE", "", 1))
-	x.remove(a, a.addr)
-	require.Same(t, b, find("x", "10.0.0.1", 1), "the other one of that address")
-	old := n.addr
-	n.addr.IP, n.addr.Port = "10.0.0.7", 2
-	x.remove(n, old)
-	x.add(n)
-	require.Nil(t, find("db.example", "", 1))
-	require.Same(t, n, find("y", "10.0.0.7", 2))
-	x.remove(b, b.addr)
-	x.remove(n, n.addr)
-	require.Empty(t, x.byHost)
-	require.Empty(t, x.byIP)
 }

@@ -207,7 +207,7 @@ func (c *Core) followsAlias(m *master, r *replica) bool {
 	if isLiteral(at.Host) {
 		at.IP = at.Host
 	}
-	o := c.byAddr.find(at)
+	o := c.byAddr.Find(at)
 	return o != nil && o.runID == m.runID
 }
 

@@ -239,7 +239,7 @@ func (m *master) usesLeases() bool {
 
 // mayBeVotedOut reports whether a vote of ours may elect somebody for m, or for the same master under another name.
 func (c *Core) mayBeVotedOut(m *master) bool {
-	return slices.ContainsFunc(c.byAddr.all(m.addr), func(o *master) bool {
+	return slices.ContainsFunc(c.byAddr.All(m.addr), func(o *master) bool {
 		return o.leases != nil && len(o.leases.votes) > 0 || o.ballot.Unfinished(o.configEpoch)
 	})
 }
@@ -277,7 +277,7 @@ func (c *Core) releaseLeases(holder string, serial int64, names [][]byte) {
 
 // touchLeases has those under other names of the same master looked at again: their votes wait for all.
 func (c *Core) touchLeases(m *master) {
-	for _, o := range c.byAddr.all(m.addr) {
+	for _, o := range c.byAddr.All(m.addr) {
 		if o.leases != nil {
 			c.touch(o.leases)
 		}
@@ -295,7 +295,7 @@ func (c *Core) leasedUntil(m *master) time.Duration {
 	if m.leases != nil {
 		until = max(until, m.leases.until)
 	}
-	for _, o := range c.byAddr.all(m.addr) {
+	for _, o := range c.byAddr.All(m.addr) {
 		if o.leases != nil {
 			until = max(until, o.leases.until)
 		}

@@ -24,7 +24,7 @@ func (c *Core) addMaster(name string, addr replication.Addr, options conf.Option
 	m := c.newMaster(name, addr, options, of)
 	c.masters = append(c.masters, m)
 	c.byName[name] = m
-	c.byAddr.add(m)
+	c.byAddr.Add(m, m.addr)
 	c.attachNewLink(&m.instance)
 	if of != nil {
 		of.of.shards = append(of.of.shards, m)
@@ -188,7 +188,7 @@ func (c *Core) removeMaster(m *master) {
 	c.reattachBeforeForgetting(m)
 	m.eachInstance(c.retire)
 	c.drop(&m.node)
-	c.byAddr.remove(m, m.addr)
+	c.byAddr.Remove(m, m.addr)
 	delete(c.byName, m.name)
 	c.masters = slices.DeleteFunc(c.masters, func(x *master) bool { return x == m })
 	invariant.That(len(c.masters) == len(c.byName), "K-2.9", "%d masters are listed but %d are indexed by name", len(c.masters), len(c.byName))
@@ -282,88 +282,11 @@ func (c *Core) announceMonitor(m *master) {
 	c.event(event.Monitor, &m.instance, " quorum "+itoa(m.options.Quorum))
 }
 
-// addrKey is one of the ways to name the address of a master.
-type addrKey struct {
-	host string // lower case
-	port int
-}
-
-// addrIndex finds masters by address; several may share one. Made by init.
-type addrIndex struct {
-	byHost map[addrKey][]*master
-	byIP   map[addrKey][]*master
-}
-
-func (x *addrIndex) init() {
-	x.byHost = map[addrKey][]*master{}
-	x.byIP = map[addrKey][]*master{}
-}
-
-// add files m under its address.
-func (x *addrIndex) add(m *master) {
-	k := addrKey{strings.ToLower(m.addr.Host), m.addr.Port}
-	x.byHost[k] = append(x.byHost[k], m)
-	if m.addr.IP != "" {
-		k := addrKey{m.addr.IP, m.addr.Port}
-		x.byIP[k] = append(x.byIP[k], m)
-	}
-	if m.addr.Alias != "" {
-		k := addrKey{m.addr.Alias, m.addr.Port}
-		x.byIP[k] = append(x.byIP[k], m)
-	}
-}
-
-// remove takes m out, which was filed under old.
-func (x *addrIndex) remove(m *master, old replication.Addr) {
-	take := func(from map[addrKey][]*master, k addrKey) {
-		rest := slices.DeleteFunc(from[k], func(o *master) bool { return o == m })
-		if len(rest) == 0 {
-			delete(from, k)
-			return
-		}
-		from[k] = rest
-	}
-	take(x.byHost, addrKey{strings.ToLower(old.Host), old.Port})
-	if old.IP != "" {
-		take(x.byIP, addrKey{old.IP, old.Port})
-	}
-	if old.Alias != "" {
-		take(x.byIP, addrKey{old.Alias, old.Port})
-	}
-}
-
-// find returns a master whose address is the same as a, or nil. Of several it
-// is one that was filed first, by IP before by host text.
-//
-// Rule: B-1122, K-2.3.
-func (x *addrIndex) find(a replication.Addr) *master {
-	if a.IP != "" {
-		if found := x.byIP[addrKey{a.IP, a.Port}]; len(found) > 0 {
-			return found[0]
-		}
-	}
-	if found := x.byHost[addrKey{strings.ToLower(a.Host), a.Port}]; len(found) > 0 {
-		return found[0]
-	}
-	if found := x.byIP[addrKey{a.Alias, a.Port}]; len(found) > 0 {
-		return found[0]
-	}
-	return nil
-}
-
-// all are the masters whose address is the same as a, by IP if it has one: one may be watched under several names.
-func (x *addrIndex) all(a replication.Addr) []*master {
-	if a.IP != "" {
-		return x.byIP[addrKey{a.IP, a.Port}]
-	}
-	return x.byHost[addrKey{strings.ToLower(a.Host), a.Port}]
-}
-
 // reindex files m anew after its address, old until now, has changed.
 func (c *Core) reindex(m *master, old replication.Addr) {
-	c.byAddr.remove(m, old)
-	c.byAddr.add(m)
-	invariant.That(c.byAddr.find(m.addr) != nil, "K-2.3", "master %s is not indexed by its address", m.name)
+	c.byAddr.Remove(m, old)
+	c.byAddr.Add(m, m.addr)
+	invariant.That(c.byAddr.Find(m.addr) != nil, "K-2.3", "master %s is not indexed by its address", m.name)
 }
 
 // ms is d in whole milliseconds.
