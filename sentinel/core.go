@@ -9,6 +9,7 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/deadlines"
+	"gosentinel/sentinel/internal/disk"
 	"gosentinel/sentinel/internal/hello"
 	"gosentinel/sentinel/internal/names"
 	"gosentinel/sentinel/internal/periods"
@@ -78,8 +79,8 @@ type Core struct {
 	durability
 	// toldEpochs: that no epochs are left has been logged.
 	toldEpochs      bool
-	votingSuspended votingSuspension
-	disk            disk
+	votingSuspended disk.VotingSuspension
+	disk            disk.Tracker
 	admission       admission
 	voteGates
 
@@ -124,8 +125,8 @@ func New(now Stamp, boot conf.State, seed uint64) (*Core, error) {
 		movedAt:           never,
 		ownIPs:            map[string]bool{},
 		clone:             clone{heardAt: never, toldAt: never},
-		votingSuspended:   votingSuspension{until: never},
-		disk:              disk{began: never},
+		votingSuspended:   disk.VotingSuspension{Until: never},
+		disk:              disk.Tracker{BeganAt: never},
 		linkTable:         newLinkTable(),
 	}
 	c.general.Masters, c.general.Clusters = nil, nil

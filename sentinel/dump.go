@@ -26,7 +26,7 @@ func (c *Core) Dump(w io.Writer) error {
 		d.line(1, "period %s %s", name, period)
 	}
 	d.line(1, "disk seq=%d settled=%d error=%q slow=%t waiting=%d silent=%s floor=%d written=%d since=%s sick=%t", c.seq, c.durableSeq, c.saveError, c.slowDisk, len(c.waiting),
-		at(c.votingSuspended.until), c.votingSuspended.floor, c.disk.told, at(c.disk.began), c.disk.sick)
+		at(c.votingSuspended.Until), c.votingSuspended.Floor, c.disk.Returned, at(c.disk.BeganAt), c.disk.Blocking)
 	d.line(1, "tilt %t since=%s times=%d tick=%s late=%s", c.tilt, at(c.tiltAt), c.tilts, at(c.lastTick), at(c.lateTick))
 	d.line(1, "simulate %d hellos-dropped=%d", c.simulate, c.badHello.dropped)
 	for _, p := range c.monitors {

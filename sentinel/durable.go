@@ -117,7 +117,7 @@ func (c *Core) changeAdvisory() {
 		c.dirty = true
 		c.seq++
 		invariant.That(c.seq > c.durableSeq, "E-40", "the new change is already marked as durable")
-		c.writeBegins()
+		c.disk.Begin(c.now.Mono, c.stalled)
 	}
 }
 

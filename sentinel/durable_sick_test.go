@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/disk"
 )
 
 // sickness gives the DiskSick among effects, in order.
@@ -29,7 +30,7 @@ func TestWriteThatDoesNotReturn(t *testing.T) {
 	require.Empty(t, sickness(r.wait(900*time.Millisecond)))
 	r.do("sentinel", "set", "mm", "parallel-syncs", "3") // will be written after that
 	require.Empty(t, sickness(r.step(Persisted{Seq: 1, Took: 900 * time.Millisecond})))
-	require.Empty(t, sickness(r.wait(sickAfter)))
+	require.Empty(t, sickness(r.wait(disk.StallAfter)))
 	require.Equal(t, r.now.Mono+1, r.c.diskDue())
 	require.LessOrEqual(t, r.c.NextDeadline(), r.c.diskDue())
 	require.Equal(t, []DiskSick{{On: true, Silent: true}}, sickness(r.wait(time.Millisecond)))
@@ -48,7 +49,7 @@ func TestStrictDiskThatFailsForLong(t *testing.T) {
 	r := newRig(t, boot)
 	r.hear(helloOf(0, 5, "10.0.0.1,6379", 0))
 	require.Empty(t, sickness(r.step(Persisted{Seq: 1, Reason: "No space left on device"})))
-	require.Equal(t, []DiskSick{{On: true}}, sickness(r.wait(sickAfter+time.Millisecond)))
+	require.Equal(t, []DiskSick{{On: true}}, sickness(r.wait(disk.StallAfter+time.Millisecond)))
 	require.Equal(t, []DiskSick{{On: true}}, sickness(r.step(Persisted{Seq: 1, Reason: "No space left on device"})))
 	require.Equal(t, []DiskSick{{}}, sickness(r.step(Persisted{Seq: 1})))
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/sentinel/internal/disk"
 )
 
 // A start that cannot write its file may have lost votes: it listens for 5 s,
@@ -18,7 +20,7 @@ func TestStartWithoutAWritableFile(t *testing.T) {
 	}
 	const none = "*3\r\n:0\r\n$1\r\n*\r\n:0"
 	require.Equal(t, none, vote("3"))
-	r.wait(suspensionSpan - 1)
+	r.wait(disk.SuspensionSpan - 1)
 	require.Equal(t, none, vote("5"))
 	r.wait(1)
 	require.Equal(t, none, vote("5"), "an epoch heard of while it listened")
@@ -42,7 +44,7 @@ func TestStartWithoutAWritableFileStandsForNoElection(t *testing.T) {
 	r.step(Persisted{Reason: "Read-only file system"})
 	require.Equal(t, "-ERR The configuration could not be saved at startup, so no failover can start in the first 5 seconds",
 		r.line("sentinel", "failover", "mm"))
-	events := strings.Join(told(r.wait(suspensionSpan-1)), "\n")
+	events := strings.Join(told(r.wait(disk.SuspensionSpan-1)), "\n")
 	require.Contains(t, events, "+odown")
 	require.NotContains(t, events, "+try-failover")
 	require.Contains(t, strings.Join(told(r.wait(time.Second)), "\n"), "+try-failover")

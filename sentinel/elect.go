@@ -224,7 +224,7 @@ func (c *Core) slot(m *master) time.Duration {
 func (c *Core) start(m *master, kind failoverKind) {
 	e := &m.election
 	invariant.That(m.failover.state == stateNone, "B-701", "starting a failover of %s while another is in state %s", m.name, m.failover.state)
-	invariant.That(kind.isManual() || !c.tilt && !c.disk.sick, "E-10", "starting a failover of %s during TILT or a stalled disk write", m.name)
+	invariant.That(kind.isManual() || !c.tilt && !c.disk.Blocking, "E-10", "starting a failover of %s during TILT or a stalled disk write", m.name)
 	c.endRest(m)
 	// What is left of the last failover belongs to its epoch: no order of it may
 	// be given in the new one.

@@ -19,7 +19,7 @@ func (c *Core) planElection(m *master) time.Duration {
 		return farAway // this spares a healthy group the facts
 	}
 	// A Sentinel that cannot start draws no conclusions from the time that passes.
-	mayReplace := !c.tilt && !c.disk.stuck && !c.warnIfOutOfEpochs(m) && need.purpose == quorum.ReplaceMaster
+	mayReplace := !c.tilt && !c.disk.Stalled && !c.warnIfOutOfEpochs(m) && need.purpose == quorum.ReplaceMaster
 	if mayReplace {
 		c.noteProgress(m, need.prospect)
 	}
@@ -133,8 +133,8 @@ func (c *Core) electionFacts(m *master, need electionNeed) quorum.Candidacy {
 	hasProxies := !m.wantsSync() && m.usesLeases()
 	facts := quorum.Candidacy{
 		Purpose: need.purpose, Since: need.since, Timing: m.timing(c),
-		Tilt: c.tilt, DiskStalled: c.disk.stuck, EpochsExhausted: c.lastEpoch(m) >= quorum.MaxEpoch,
-		PolicyUntil: need.policyUntil, SuspendedUntil: c.votingSuspended.until, DiscoveryUntil: c.discoveryEnd(m),
+		Tilt: c.tilt, DiskStalled: c.disk.Stalled, EpochsExhausted: c.lastEpoch(m) >= quorum.MaxEpoch,
+		PolicyUntil: need.policyUntil, SuspendedUntil: c.votingSuspended.Until, DiscoveryUntil: c.discoveryEnd(m),
 		LeasedUntil: c.leasedUntil(m), VotesQueued: m.leases != nil && len(m.leases.votes) > 0,
 		VotedAt: m.ballot.CastAt(), VoteOpen: voteOpen, LockedUntil: c.voteLockEnd(m), WithheldAt: e.withheldAt,
 		VotedForRedisSentinel: voteOpen && candidate != nil && !candidate.link.isGosentinel,

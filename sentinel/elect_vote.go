@@ -17,8 +17,8 @@ func (c *Core) vote(m *master, epoch quorum.Epoch, candidate quorum.RunID) {
 	}
 	// Also where we may not vote: our own next attempt has to be above it.
 	c.adoptEpoch(epoch, m)
-	c.votingSuspended.hear(c.now.Mono, epoch)
-	if c.votingSuspended.forbids(c.now.Mono, epoch) {
+	c.votingSuspended.Observe(c.now.Mono, epoch)
+	if c.votingSuspended.Forbids(c.now.Mono, epoch) {
 		return
 	}
 	// Who is no known peer has never answered E-5's question, so it is taken for an original.
@@ -116,7 +116,7 @@ func (c *Core) selfLocked(m *master) bool {
 	case f.state == stateWaitStart && f.want.isOwn():
 		return false // its rival wants the same, and may need this vote (SY-25, G-99)
 	case f.state == stateWaitStart:
-		return !c.disk.sick && !c.tilt // else it begins nothing by its vote, and keeps it from nobody
+		return !c.disk.Blocking && !c.tilt // else it begins nothing by its vote, and keeps it from nobody
 	default:
 		return c.freshVotes(m) >= m.need() && c.now.Mono < m.ballot.CastAt()+m.timing(c).Limit()+c.lockExtension(m)
 	}

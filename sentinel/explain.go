@@ -216,7 +216,7 @@ func (e explainer) usable() []status.Reason {
 func (e explainer) ballot() []status.Reason {
 	c, m := e.c, e.m
 	b := &m.ballot
-	if c.disk.failing {
+	if c.disk.Failing {
 		return nil // a restart may forget the vote
 	}
 	// Once its configuration is there, and its name forgotten, a vote explains nothing.
@@ -275,7 +275,7 @@ func (e explainer) replicas() []status.Reason {
 // save tells how the file fares.
 func (e explainer) save() []status.Reason {
 	switch c := e.c; {
-	case c.disk.sick && !c.disk.failing:
+	case c.disk.Blocking && !c.disk.Failing:
 		return []status.Reason{{Code: "save", OK: status.Bad, Text: "a configuration file write has stalled", Rule: "R-8"}}
 	case c.diskProblem() != "":
 		return []status.Reason{{Code: "save", OK: status.Bad, Text: "the configuration file cannot be written: " + c.diskProblem(), Rule: "R-8"}}

@@ -68,7 +68,7 @@ func (e explainer) describeHold(name quorum.HoldName) (why, rule string) {
 	case quorum.HoldMembers:
 		return "no member of the synchronous group can be promoted", "SY-5"
 	case quorum.HoldLock:
-		if c.disk.failing {
+		if c.disk.Failing {
 			return "the state cannot be saved", "R-8"
 		}
 		return "this Sentinel voted for " + c.candidateName(m, m.ballot.Vote), "E-11"

@@ -58,7 +58,7 @@ func TestVerdicts(t *testing.T) {
 		{status.VerdictNotReady, "up; not ready to fail over: no replica can be promoted: 10.0.0.2:7000: disconnected", func(*Core, *master) {}},
 		{status.VerdictNotReady, "up; not ready to fail over: no replica can be promoted: no replicas are known", func(_ *Core, m *master) { m.replicas = nil }},
 		{status.VerdictNotReady, "up; not ready to fail over: in maintenance for another 60 s (not effective: 2 of 3 Sentinels have not acknowledged it and can fail over)", func(c *Core, m *master) { m.maintained = c.now.Mono + time.Minute }},
-		{status.VerdictNotReady, "up; not ready to fail over: a configuration file write has stalled", func(c *Core, _ *master) { c.disk.sick = true }},
+		{status.VerdictNotReady, "up; not ready to fail over: a configuration file write has stalled", func(c *Core, _ *master) { c.disk.Blocking = true }},
 		{status.VerdictNotReady, "up; not ready to fail over: 1 of 3 Sentinels usable, 2 needed", func(_ *Core, m *master) { m.peers[0].sdown, m.peers[1].sdown = true, true }},
 		{status.VerdictTilt, "TILT for 0.0 ms of 30 s: failure detection and failover are suspended", func(c *Core, _ *master) { c.tilt, c.tiltAt = true, c.now.Mono }},
 		{status.VerdictSuspected, "SDOWN for 3.00 s; reported down by 1 of 3 Sentinels, quorum is 2", seenDown},
@@ -76,7 +76,7 @@ func TestVerdicts(t *testing.T) {
 		{status.VerdictNoReplica, "ODOWN for 2.00 s; no replica can be promoted: 10.0.0.2:7000: disconnected", odown},
 		{status.VerdictDiscovering, "ODOWN for 2.00 s; this Sentinel has just started and can start an election in 5.00 s", func(c *Core, m *master) {
 			good(c, m)
-			c.votingSuspended.until = c.now.Mono + 5*time.Second
+			c.votingSuspended.Until = c.now.Mono + 5*time.Second
 		}},
 		{status.VerdictPaused, "ODOWN for 2.00 s; the last attempt failed; retrying in 4.00 s", func(c *Core, m *master) {
 			good(c, m)
@@ -141,7 +141,7 @@ func TestExplainHolds(t *testing.T) {
 	r.step(Persisted{Seq: r.c.seq})
 	m := r.c.byName["mm"]
 	m.odown, m.election.startAt = true, farAway
-	m.election.hopeless, r.c.votingSuspended.until = true, r.now.Mono+3*time.Second
+	m.election.hopeless, r.c.votingSuspended.Until = true, r.now.Mono+3*time.Second
 	m.election.lastAttempt, m.election.hurried = r.now.Mono, 3
 	x, _ := r.c.Explanation("mm")
 	text := x.Text()

@@ -75,8 +75,8 @@ func (c *Core) verdictOfOutage(m *master) (status.Verdict, string) {
 		return status.VerdictNoReplica, down + "waiting: " + c.waitText(c.decision(m))
 	case !c.anyEligible(m):
 		return status.VerdictNoReplica, down + "no replica can be promoted: " + c.rejections(m)
-	case max(c.discoveryEnd(m), c.votingSuspended.until) > now:
-		return status.VerdictDiscovering, fmt.Sprintf("%sthis Sentinel has just started and can start an election in %s", down, status.Lasting(max(c.discoveryEnd(m), c.votingSuspended.until)-now))
+	case max(c.discoveryEnd(m), c.votingSuspended.Until) > now:
+		return status.VerdictDiscovering, fmt.Sprintf("%sthis Sentinel has just started and can start an election in %s", down, status.Lasting(max(c.discoveryEnd(m), c.votingSuspended.Until)-now))
 	case el.attempts > 0 && el.pauseUntil > now:
 		return status.VerdictPaused, fmt.Sprintf("%sthe last attempt failed; retrying in %s", down, status.Lasting(el.pauseUntil-now))
 	}
@@ -117,7 +117,7 @@ func (c *Core) notReady(m *master) string {
 		return refusal.Text(c.heldBy(m))
 	case usable < need:
 		return fmt.Sprintf("%d of %s usable, %d needed", usable, plural.Count(m.voters(), "Sentinel"), need)
-	case c.disk.sick && !c.disk.failing:
+	case c.disk.Blocking && !c.disk.Failing:
 		return "a configuration file write has stalled"
 	case c.diskProblem() != "" && c.StrictDurability():
 		return "the configuration file cannot be written: " + c.diskProblem()
@@ -125,7 +125,7 @@ func (c *Core) notReady(m *master) string {
 		return fmt.Sprintf("%s cannot save a vote", plural.Count(c.unsavedPeers(m), "other Sentinel"))
 	case c.lastEpoch(m) >= quorum.MaxEpoch:
 		return "the current epoch is at its maximum"
-	case c.votingSuspended.until > now:
+	case c.votingSuspended.Until > now:
 		return "the configuration file could not be written at startup"
 	case c.discoveryEnd(m) > now:
 		return "peer discovery is in progress"

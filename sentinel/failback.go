@@ -156,7 +156,7 @@ func (c *Core) decideFailback(m *master, target *replica) (failback.Obstacle, ti
 		WasPlanned: m.failbackHold().Covers(target.runID), IsInMaintenance: c.inMaintenance(m), IsNewer: target.isNewerThanAnother(),
 		IsMasterUnsettled: !c.looksSane(m) || m.failover.state != stateNone,
 		IsLimited:         now < c.heldUntil(m) || !c.enoughGood(m),
-		LacksMajority:     c.disk.stuck || c.usable(m) < quorum.Need(m.voters(), m.options.Quorum),
+		LacksMajority:     c.disk.Stalled || c.usable(m) < quorum.Need(m.voters(), m.options.Quorum),
 		HasOtherOpinion: slices.ContainsFunc(m.peers, func(p *peer) bool {
 			isCurrent := p.failbackReportedAt >= max(target.readiness.since, now-3*c.params.PublishPeriod)
 			agrees := p.failbackTarget == target.runID || p.failbackTarget == targetUnknown

@@ -214,7 +214,7 @@ func (c *Core) mayPromote(m *master) leadership {
 	if f.epoch <= m.configEpoch {
 		return superseded
 	}
-	if c.disk.stuck {
+	if c.disk.Stalled {
 		return waits // what came of it could not be told to anybody
 	}
 	if m.ballot.Epoch != f.epoch || m.ballot.Vote != c.self() {

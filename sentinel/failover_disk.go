@@ -69,7 +69,7 @@ func (c *Core) wantsDiskSwitchover(m *master) bool {
 		return false // another election may replace the master
 	case c.now.Mono < c.heldUntil(m), !c.enoughGood(m):
 		return false // the operator's limits on automatic failovers apply
-	case c.disk.stuck, c.votersWithoutStalledDisks(m) < quorum.Need(m.voters(), m.options.Quorum):
+	case c.disk.Stalled, c.votersWithoutStalledDisks(m) < quorum.Need(m.voters(), m.options.Quorum):
 		return false // a Sentinel that cannot save its vote stops granting leases, and the group would stop
 	}
 	want := m.diskSwitchoverRequest()

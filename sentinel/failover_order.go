@@ -92,7 +92,7 @@ func (c *Core) mustLead(i *instance) {
 	invariant.That(i == &m.instance || f.promoted != nil && i == &f.promoted.instance, "B-712", "promoting %s, which was not selected", i.name)
 	invariant.That(m.configEpoch < f.epoch, "E-34", "promotion in epoch %d, but the config epoch is %d", f.epoch, m.configEpoch)
 	invariant.That(m.ballot.Epoch == f.epoch && m.ballot.Vote == c.self(), "E-34", "promotion in epoch %d, but the last vote was for %q in epoch %d", f.epoch, m.ballot.Vote, m.ballot.Epoch)
-	invariant.That(c.ownVoteCounts(m) && !c.disk.sick, "S-3", "promotion in epoch %d, which cannot be written to disk", f.epoch)
+	invariant.That(c.ownVoteCounts(m) && !c.disk.Blocking, "S-3", "promotion in epoch %d, which cannot be written to disk", f.epoch)
 }
 
 // sendAlone sends SLAVEOF outside a transaction; aloneReply sends the follow-up

@@ -111,7 +111,7 @@ func (c *Core) failoverRefusal(m *master, want *failoverRequest) refusal.Reason 
 	case m.failover.state != stateNone && !want.replacesElection(m):
 		return refusal.InProgress
 	// Our own vote could be the second one in its epoch (E-45).
-	case c.now.Mono < c.votingSuspended.until:
+	case c.now.Mono < c.votingSuspended.Until:
 		return refusal.VotingSuspended
 	case c.warnIfOutOfEpochs(m):
 		return refusal.EpochsExhausted

@@ -420,7 +420,7 @@ func TestDeadlinesThatHavePassed(t *testing.T) {
 		m.replicas[0].infoAt = m.sdownSince
 		w.saved()
 		require.Equal(t, stateSelectSlave, m.failover.state)
-		w.c.disk.stuck, w.c.disk.sick = true, true
+		w.c.disk.Stalled, w.c.disk.Blocking = true, true
 		w.reply(7000, "INFO", resp.Str(replicaOf1))
 		for range 30 {
 			w.pong(7000)

@@ -153,7 +153,7 @@ func (c *Core) mayDisconnectClients(m *master, r *replica) bool {
 	if c.awaitsLeader(m) {
 		return false
 	}
-	stable := m.failover.state == stateNone && m.connected() && c.looksSane(m) && !c.disk.sick
+	stable := m.failover.state == stateNone && m.connected() && c.looksSane(m) && !c.disk.Blocking
 	return stable && c.confirmed(m) && !c.awaitsLaggard(m, r)
 }
 

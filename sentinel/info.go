@@ -450,7 +450,7 @@ func (c *Core) considerRole(m *master, r *replica) {
 		r.demoting = false
 		c.event(event.ConvertToSlave, &r.instance, "")
 	}
-	if c.tilt || c.disk.sick || !r.stray() || c.leavesAlone(r) || c.maintenanceLeaves(m, r) || r.promoted || r.is(&m.instance) || m.failover.state != stateNone || !c.looksSane(m) || !r.connected() || c.isDeaf(m) {
+	if c.tilt || c.disk.Blocking || !r.stray() || c.leavesAlone(r) || c.maintenanceLeaves(m, r) || r.promoted || r.is(&m.instance) || m.failover.state != stateNone || !c.looksSane(m) || !r.connected() || c.isDeaf(m) {
 		return
 	}
 	// Who was told a moment ago cannot have obeyed yet. What is left of a failover has its own slots.

@@ -207,7 +207,7 @@ func (c *Core) whyNoLease(m *master, l *leases) refusal.Reason {
 		return refusal.LeaseYoung
 	case c.mayBeVotedOut(m):
 		return refusal.LeaseVote
-	case c.disk.unsaved, c.disk.sick:
+	case c.disk.Unsaved, c.disk.Blocking:
 		return refusal.LeaseSave
 	case m.currentInstance().sdown:
 		return refusal.LeaseDown

@@ -67,9 +67,9 @@ func TestWhenALeaseIsGranted(t *testing.T) {
 		require.Equal(t, want, got)
 	}
 	granted(1000, "")
-	r.c.disk.unsaved = true
+	r.c.disk.Unsaved = true
 	granted(0, "save")
-	r.c.disk.unsaved = false
+	r.c.disk.Unsaved = false
 	r.line("sentinel", "set", "mm", "down-after-milliseconds", "1000") // what a master may have been silent for before a failover is no later for it
 	granted(500, "")
 	r.advance(50 * time.Millisecond)

@@ -519,7 +519,7 @@ func (c *Core) closeConn(cn *conn) {
 		return
 	}
 	// A hangup usually waits for the write, behind what was sent before it.
-	if c.disk.sick {
+	if c.disk.Blocking {
 		c.emitNow(Hangup{Link: cn.id}) // else each renewed link would keep its old socket until the write returns
 	} else {
 		c.emit(Hangup{Link: cn.id})

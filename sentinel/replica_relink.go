@@ -112,7 +112,7 @@ func (c *Core) mayTouchLink(m *master, r *replica) bool {
 
 // mayRepairLink is mayTouchLink for a fault that no work of an operator on the link can explain.
 func (c *Core) mayRepairLink(m *master, r *replica) bool {
-	if c.tilt || c.disk.sick || c.leavesAlone(r) || !r.connected() {
+	if c.tilt || c.disk.Blocking || c.leavesAlone(r) || !r.connected() {
 		return false
 	}
 	return m.failover.state == stateNone && c.looksSane(m)

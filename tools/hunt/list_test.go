@@ -124,7 +124,7 @@ var defects = []defect{
 		{"sentinel/detect_odown.go", "next := p.askedAt + m.timing(c).Renew()", "next := p.askedAt + time.Hour"},
 	}},
 	{name: "a promotion that is kept secret is not defended", transcript: "leader-slow-disk.txt", shows: otherStands, edits: []edit{
-		{"sentinel/detect_odown.go", "case c.promotionUnpublished(m) && !c.disk.stuck:\n\t\treturn max", "case false:\n\t\treturn max"},
+		{"sentinel/detect_odown.go", "case c.promotionUnpublished(m) && !c.disk.Stalled:\n\t\treturn max", "case false:\n\t\treturn max"},
 	}},
 	{name: "no ear for what waits behind a vote", transcript: "mass-slow-disk.txt", shows: `s\d \S+ -failover-abort-not-elected`, edits: []edit{
 		{"sentinel/elect_schedule.go", "if p.link.voteReplyGate > c.durableSeq {", "if false {"},
@@ -191,10 +191,10 @@ var defects = []defect{
 		{"sentinel/detect_tilt.go", "f.startedAt = c.now.Mono", ""},
 	}},
 	{name: "a start that cannot write its file votes at once", rule: "E-45", edits: []edit{
-		{"sentinel/durable_written.go", "c.votingSuspended.until = c.now.Mono + suspensionSpan", "_ = 0"},
+		{"sentinel/durable_written.go", "c.votingSuspended.Until = c.now.Mono + suspensionSpan", "_ = 0"},
 	}},
 	{name: "a start that cannot write its file stands by hand", rule: "E-45", first: 230, edits: []edit{
-		{"sentinel/failover_request.go", "case c.now.Mono < c.votingSuspended.until:", "case false:"},
+		{"sentinel/failover_request.go", "case c.now.Mono < c.votingSuspended.Until:", "case false:"},
 	}},
 	{name: "the wait ends without asking", rule: "E-18", fresh: true, edits: []edit{
 		{"sentinel/peer_discovery.go", "if !p.toldList() {", "if false {"},
@@ -224,11 +224,11 @@ var defects = []defect{
 		{"sentinel/failover_repoint.go", "c.recordAndSaySwitch(m, c.text(m.addr), c.text(to))", "c.saySwitchHeard(m, c.text(to))"},
 	}},
 	{name: "voters are kept though the disk is sick", rule: "I-14", edits: []edit{
-		{"sentinel/detect_odown.go", "if m.failover.wantsVotes() && !c.disk.stuck {", "if m.failover.wantsVotes() {"},
-		{"sentinel/detect_odown.go", `"*", m.failover.wantsVotes() && !c.disk.stuck`, `"*", m.failover.wantsVotes()`},
+		{"sentinel/detect_odown.go", "if m.failover.wantsVotes() && !c.disk.Stalled {", "if m.failover.wantsVotes() {"},
+		{"sentinel/detect_odown.go", `"*", m.failover.wantsVotes() && !c.disk.Stalled`, `"*", m.failover.wantsVotes()`},
 	}},
 	{name: "a sick disk is kept from the peers", rule: "I-14", edits: []edit{
-		{"sentinel/durable_sick.go", "Silent: !d.failing", "Silent: false"},
+		{"sentinel/durable_sick.go", "Silent: !c.disk.Failing", "Silent: false"},
 	}},
 	{name: "a hello's word is taken for who answers", rule: "I-13", edits: []edit{
 		{"sentinel/peer_identity.go", "		return proofGiven\n	}\n	return proofRefuted", "		return proofGiven\n	}\n	return proofGiven"},
