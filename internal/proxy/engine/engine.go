@@ -39,7 +39,7 @@ type Options struct {
 	Dial      func(to netip.AddrPort) (sockets.Socket, error) // nil means plain TCP
 	// Applied reports the oldest round that a worker still uses, and whether writes are held
 	// and none is in flight. It may be nil.
-	Applied func(guard.Passed)
+	Applied func(guard.Applied)
 	// Refresh reports that a request is waiting for a lease, or that the topology looks outdated.
 	Refresh func()
 	// Confirm calls done once the masters have been polled again and any change has been passed to
@@ -84,7 +84,7 @@ type Engine struct {
 
 	mu      sync.Mutex
 	layout  uint64
-	applied []guard.Passed // by worker
+	applied []guard.Applied // by worker
 }
 
 // Now is the clock of leases. It advances while the machine is suspended, except on FreeBSD.
@@ -111,7 +111,7 @@ func newEngine(o Options, limits Limits, hold time.Duration) (*Engine, error) {
 	if o.Dial == nil {
 		o.Dial = sockets.Dial
 	}
-	e := &Engine{options: o, applied: make([]guard.Passed, max(1, o.Workers))}
+	e := &Engine{options: o, applied: make([]guard.Applied, max(1, o.Workers))}
 	e.commands.init()
 	e.SetLimits(limits)
 	e.SetHold(hold)
@@ -256,7 +256,7 @@ func (e *Engine) broadcastAndWait(task func(*worker)) {
 }
 
 // report combines the workers' progress. The lock keeps the calls of Applied in order.
-func (e *Engine) report(worker int, progress guard.Passed) {
+func (e *Engine) report(worker int, progress guard.Applied) {
 	if e.options.Applied == nil {
 		return
 	}

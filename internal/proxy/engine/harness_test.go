@@ -308,7 +308,7 @@ type harness struct {
 	*engine.Engine
 	topology  topology
 	round     uint64
-	applied   atomic.Pointer[guard.Passed]
+	applied   atomic.Pointer[guard.Applied]
 	refreshes atomic.Int64
 }
 
@@ -327,9 +327,9 @@ func twoWorkers(o *engine.Options) { o.Workers = 2 }
 
 func (n *network) newEngine(kind topology, changes ...func(*engine.Options)) *harness {
 	h := &harness{network: n, topology: kind}
-	h.applied.Store(&guard.Passed{})
+	h.applied.Store(&guard.Applied{})
 	o := engine.Options{Name: "m", Sharded: kind == cluster, Log: slog.New(slog.NewTextHandler(n, nil)), Dial: n.dial,
-		Applied: func(p guard.Passed) { h.applied.Store(&p) }, Refresh: func() { h.refreshes.Add(1) },
+		Applied: func(p guard.Applied) { h.applied.Store(&p) }, Refresh: func() { h.refreshes.Add(1) },
 		Confirm: func(done func()) { done() }}
 	o.Now = n.now
 	for _, change := range changes {
@@ -374,7 +374,7 @@ func each(t *testing.T, kinds []topology, test func(t *testing.T, h *harness, s 
 func (h *harness) node(s *server) engine.Node {
 	addr := netip.MustParseAddrPort(s.addr)
 	if h.topology == master {
-		n := engine.MasterNode(guard.Lease{Route: guard.Route{Addr: s.addr, Epoch: s.epoch}, Until: h.now() + leaseTime, Sends: true}, addr)
+		n := engine.MasterNode(guard.Lease{Route: guard.Route{Addr: s.addr, Epoch: s.epoch}, Until: h.now() + leaseTime, CanSend: true}, addr)
 		if s.stream != nil {
 			n.Sync = s.syncMode()
 		}

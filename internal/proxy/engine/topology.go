@@ -95,7 +95,7 @@ type Topology interface {
 // Rule: P-35, P-36, P-55.
 func MasterNode(lease guard.Lease, addr netip.AddrPort) Node {
 	n := Node{ID: masterID(lease.Route), Name: lease.Route.Addr, Addr: addr, LeaseEnd: lease.Until, RequireMaster: true}
-	if lease.Sends {
+	if lease.CanSend {
 		n.Writes = WritesAllowed
 	}
 	return n

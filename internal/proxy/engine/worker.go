@@ -63,7 +63,7 @@ type worker struct {
 	inflightWrites int  // sent, and not yet released or discarded
 	finishing      bool // see Engine.FinishWrites
 	round          uint64
-	reported       guard.Passed
+	reported       guard.Applied
 	unsettled      int64 // this worker's share of Engine.unsettled
 	settleBy       time.Duration
 	moveBy         time.Duration // see movingSubscriptions
@@ -244,7 +244,7 @@ func (w *worker) sweep() {
 
 // report tells the guard when this worker uses the latest lease and has no write in flight.
 func (w *worker) report() {
-	progress := guard.Passed{Round: w.round, Drained: w.inflightWrites == 0}
+	progress := guard.Applied{Round: w.round, Drained: w.inflightWrites == 0}
 	for _, u := range w.views[Main].masters {
 		progress.Drained = progress.Drained && u.Writes != WritesAllowed
 	}

@@ -32,9 +32,9 @@ type proxy struct {
 func newProxy(t *testing.T, sources string) *proxy {
 	p := &proxy{t: t, now: time.Hour, serial: map[string]int64{}}
 	p.g = New(p.now, length)
-	p.step(Wanted{})
+	p.step(WriteWanted{})
 	for _, s := range strings.Fields(sources) {
-		require.Equal(t, "ask "+s+" 250ms", p.step(Found{s}))
+		require.Equal(t, "ask "+s+" 250ms", p.step(Connected{s}))
 	}
 	return p
 }
@@ -44,14 +44,14 @@ func (p *proxy) step(in Input) string {
 	var out []string
 	for _, a := range p.g.Step(p.now, in) {
 		switch a := a.(type) {
-		case Ask:
+		case Request:
 			require.Greater(p.t, a.Serial, p.serial[a.Source])
 			p.serial[a.Source] = a.Serial
-			out = append(out, fmt.Sprint("ask ", a.Source, " ", a.For))
+			out = append(out, fmt.Sprint("ask ", a.Source, " ", a.Duration))
 		case Release:
 			require.GreaterOrEqual(p.t, a.Serial, p.serial[a.Source])
 			out = append(out, "release "+a.Source)
-		case Show:
+		case Publish:
 			require.Equal(p.t, p.lease.Round+1, a.Lease.Round)
 			p.lease = a.Lease
 		}
@@ -76,7 +76,7 @@ func (p *proxy) wait(d time.Duration) string {
 // told has sources answer their last request, of three voters.
 func (p *proxy) told(r Route, granted time.Duration, sources ...string) {
 	for _, s := range sources {
-		require.Empty(p.t, p.step(Told{Source: s, Serial: p.serial[s], Route: r, Granted: granted, Voters: 3}))
+		require.Empty(p.t, p.step(LeaseReply{Source: s, Serial: p.serial[s], Route: r, Granted: granted, Voters: 3}))
 	}
 }
 
@@ -86,11 +86,11 @@ func TestItTakesAsManyAsCanPreventAnElection(t *testing.T) {
 		p := newProxy(t, "a b c d e f g")
 		asked := p.now
 		for k, s := range strings.Fields("a b c d e f g")[:need] {
-			require.False(t, p.lease.Sends, "%d of %d", k, voters)
+			require.False(t, p.lease.CanSend, "%d of %d", k, voters)
 			p.now += ms // when the answer comes does not matter
-			p.step(Told{Source: s, Serial: p.serial[s], Route: old, Granted: length, Voters: voters})
+			p.step(LeaseReply{Source: s, Serial: p.serial[s], Route: old, Granted: length, Voters: voters})
 		}
-		require.Equal(t, Lease{Route: old, Until: asked + 245*ms, Sends: true, Ends: true, Round: p.lease.Round}, p.lease, "%d", voters)
+		require.Equal(t, Lease{Route: old, Until: asked + 245*ms, CanSend: true, CanCommit: true, Round: p.lease.Round}, p.lease, "%d", voters)
 	}
 	p := newProxy(t, "a b")
 	p.told(old, length, "a")
@@ -108,37 +108,37 @@ func TestLeasesAreRenewedWhileSomebodyWrites(t *testing.T) {
 		require.Equal(t, "ask a 250ms, ask b 250ms, ask c 250ms", p.wait(length/4))
 		p.told(old, length, "a", "b", "c")
 		require.Greater(t, p.lease.Until, until)
-		p.step(Wanted{})
+		p.step(WriteWanted{})
 	}
-	p.step(Lost{"b"})
-	p.step(Lost{"c"})
+	p.step(Disconnected{"b"})
+	p.step(Disconnected{"c"})
 	require.Positive(t, p.lease.Until, "what they have promised stands")
 	p.wait(length)
 	require.Equal(t, Lease{Route: old, Round: p.lease.Round}, p.lease, "and ends")
-	p.wait(restAfter)
-	require.Equal(t, "ask a 0s", p.wait(restPeriod))
-	require.Equal(t, "ask a 250ms", p.step(Wanted{}), "at once")
+	p.wait(idleAfter)
+	require.Equal(t, "ask a 0s", p.wait(idlePeriod))
+	require.Equal(t, "ask a 250ms", p.step(WriteWanted{}), "at once")
 }
 
 // Rule: P-12, R-19.
 func TestTheNewestConfigurationCounts(t *testing.T) {
 	p := newProxy(t, "a b c")
 	p.told(old, length, "a", "b", "c")
-	require.Equal(t, "ask a 250ms", p.step(Bell{"a"}))
-	p.told(Route{"10.6.6.6:1", 2 * jumpMost}, length, "a")
+	require.Equal(t, "ask a 250ms", p.step(Notified{"a"}))
+	p.told(Route{"10.6.6.6:1", 2 * maxEpochJump}, length, "a")
 	require.Equal(t, old, p.lease.Route, "nobody is so far ahead")
-	p.step(Bell{"b"})
+	p.step(Notified{"b"})
 	p.told(new, length, "b")
 	require.Equal(t, new, p.lease.Route)
-	require.False(t, p.lease.Sends, "one is enough to leave the old master, not to write to the new one")
-	p.step(Bell{"c"})
+	require.False(t, p.lease.CanSend, "one is enough to leave the old master, not to write to the new one")
+	p.step(Notified{"c"})
 	p.told(Route{"10.0.0.3:6379", new.Epoch}, length, "c")
-	p.step(Bell{"a"})
+	p.step(Notified{"a"})
 	p.told(new, length, "a")
 	require.Zero(t, p.lease.Until, "two masters of one epoch")
-	p.step(Bell{"c"})
+	p.step(Notified{"c"})
 	p.told(new, length, "c")
-	require.True(t, p.lease.Sends)
+	require.True(t, p.lease.CanSend)
 }
 
 // A master gets another address without a failover: its name resolves to another one, or it is monitored anew.
@@ -148,13 +148,13 @@ func TestAnAddressThatChangesInOneEpoch(t *testing.T) {
 	p := newProxy(t, "a b c")
 	p.told(old, length, "a", "b", "c")
 	moved := Route{"10.0.0.9:6379", old.Epoch}
-	for end := p.now + 2*tellKept + 4*length; p.now < end; {
+	for end := p.now + 2*reportTTL + 4*length; p.now < end; {
 		p.wait(length / 4)
 		p.told(moved, length, "a", "b", "c")
-		p.step(Wanted{})
+		p.step(WriteWanted{})
 	}
 	require.Equal(t, moved, p.lease.Route)
-	require.True(t, p.lease.Sends)
+	require.True(t, p.lease.CanSend)
 }
 
 // Whoever sets all Sentinels up anew begins with the first epoch.
@@ -172,12 +172,12 @@ func TestAnOlderConfigurationNeedsAMajority(t *testing.T) {
 		p := newProxy(t, "a b c")
 		p.told(new, length, "a", "b", "c")
 		begun := p.now
-		for p.now < begun+tellKept+2*length {
+		for p.now < begun+reportTTL+2*length {
 			require.Equal(t, new, p.lease.Route)
 			p.wait(length / 4)
 			p.told(old, length, strings.Fields(tc.lower)...)
 			p.told(new, length, strings.Fields(tc.higher)...)
-			p.step(Wanted{})
+			p.step(WriteWanted{})
 		}
 		require.Equal(t, tc.falls, p.lease.Route == old, "%+v", tc)
 	}
@@ -189,31 +189,31 @@ func TestAnOlderConfigurationNeedsAMajority(t *testing.T) {
 func TestLeasesAreGivenBack(t *testing.T) {
 	p := newProxy(t, "a b c")
 	p.told(old, length, "a", "b", "c")
-	p.step(Passed{Round: p.lease.Round})
-	p.step(Bell{"a"})
+	p.step(Applied{Round: p.lease.Round})
+	p.step(Notified{"a"})
 	p.told(old, 0, "a")
-	require.True(t, p.lease.Sends, "the others are enough")
-	require.Empty(t, p.step(Passed{Round: p.lease.Round - 1}), "somebody may still count on it")
-	require.Equal(t, "release a", p.step(Passed{Round: p.lease.Round}))
+	require.True(t, p.lease.CanSend, "the others are enough")
+	require.Empty(t, p.step(Applied{Round: p.lease.Round - 1}), "somebody may still count on it")
+	require.Equal(t, "release a", p.step(Applied{Round: p.lease.Round}))
 
 	for _, how := range []string{"drained", "answered late", "not answered"} {
 		p := newProxy(t, "a b")
 		p.told(old, length, "a", "b")
-		p.step(Bell{"a"})
+		p.step(Notified{"a"})
 		p.told(old, 0, "a")
-		require.False(t, p.lease.Sends)
+		require.False(t, p.lease.CanSend)
 		require.Positive(t, p.lease.Until, "replies on their way are passed on")
-		require.Empty(t, p.step(Passed{Round: p.lease.Round}), "there are some")
+		require.Empty(t, p.step(Applied{Round: p.lease.Round}), "there are some")
 		switch how {
 		case "drained":
-			p.step(Passed{Round: p.lease.Round, Drained: true})
+			p.step(Applied{Round: p.lease.Round, Drained: true})
 		case "answered late":
-			require.True(t, p.lease.Ends)
+			require.True(t, p.lease.CanCommit)
 			p.wait(drainMax)
-			require.False(t, p.lease.Ends, "transactions are not")
+			require.False(t, p.lease.CanCommit, "transactions are not")
 			p.wait(drainMax)
 			require.Positive(t, p.lease.Until, "a write waits for its reply")
-			p.step(Passed{Round: p.lease.Round, Drained: true})
+			p.step(Applied{Round: p.lease.Round, Drained: true})
 		default:
 			p.wait(length)
 		}
@@ -222,7 +222,7 @@ func TestLeasesAreGivenBack(t *testing.T) {
 		if how == "not answered" {
 			released = "" // they have ended by themselves
 		}
-		require.Equal(t, released, p.step(Passed{Round: p.lease.Round, Drained: true}), how)
+		require.Equal(t, released, p.step(Applied{Round: p.lease.Round, Drained: true}), how)
 	}
 }
 
@@ -233,23 +233,23 @@ func TestLeasesAreGivenBack(t *testing.T) {
 func TestNewerPromisesAreNotGivenBackWithOlderOnes(t *testing.T) {
 	p := newProxy(t, "a b c")
 	p.told(old, length, "a", "b", "c")
-	p.step(Passed{Round: p.lease.Round})
-	p.step(Bell{"a"})
+	p.step(Applied{Round: p.lease.Round})
+	p.step(Notified{"a"})
 	p.told(old, 0, "a")
 	first := p.lease.Round
 	p.now += length / 2
-	p.step(Bell{"a"})
-	p.step(Bell{"b"})
+	p.step(Notified{"a"})
+	p.step(Notified{"b"})
 	renewed := p.serial["a"]
 	p.told(old, length, "a", "b")
 	require.Equal(t, p.now+245*ms, p.lease.Until, "by a and b")
-	p.step(Bell{"a"})
+	p.step(Notified{"a"})
 	p.told(old, 0, "a")
 	for _, tc := range []struct {
 		passed uint64
 		ends   bool
 	}{{first, false}, {p.lease.Round, true}} {
-		out := p.g.Step(p.now, Passed{Round: tc.passed})
+		out := p.g.Step(p.now, Applied{Round: tc.passed})
 		require.Len(t, out, 1)
 		require.Equal(t, tc.ends, out[0].(Release).Serial >= renewed)
 	}
@@ -261,43 +261,43 @@ func TestNewerPromisesAreNotGivenBackWithOlderOnes(t *testing.T) {
 func TestLateAnswersPromiseNothing(t *testing.T) {
 	p := newProxy(t, "a b")
 	p.told(old, length, "a", "b")
-	p.step(Bell{"b"})
+	p.step(Notified{"b"})
 	late := p.serial["b"]
-	p.step(Bell{"a"})
+	p.step(Notified{"a"})
 	p.told(old, 0, "a")
-	p.step(Passed{Round: p.lease.Round, Drained: true})
-	p.step(Told{Source: "b", Serial: late, Route: old, Granted: length, Voters: 3})
+	p.step(Applied{Round: p.lease.Round, Drained: true})
+	p.step(LeaseReply{Source: "b", Serial: late, Route: old, Granted: length, Voters: 3})
 	require.Zero(t, p.lease.Until)
-	p.step(Found{"b"})
-	p.step(Told{Source: "b", Serial: late, Route: old, Granted: length, Voters: 3})
-	p.step(Told{Source: "nobody", Serial: late, Route: old, Granted: length, Voters: 3})
+	p.step(Connected{"b"})
+	p.step(LeaseReply{Source: "b", Serial: late, Route: old, Granted: length, Voters: 3})
+	p.step(LeaseReply{Source: "nobody", Serial: late, Route: old, Granted: length, Voters: 3})
 	require.Zero(t, p.lease.Until, "it came on a connection that is gone")
 }
 
 // Rule: P-26.
 func TestIdleProxyReleasesItsLastLeaseForAVote(t *testing.T) {
 	p := newProxy(t, "a b c")
-	p.wait(restAfter - ms)
+	p.wait(idleAfter - ms)
 	p.told(old, length, "a", "b", "c")
 	p.wait(2 * ms)
-	require.Equal(t, "ask a 0s", p.step(Bell{"a"}))
-	p.step(Told{Source: "a", Serial: p.serial["a"], Route: old, Voters: 3, Voting: true})
-	require.Equal(t, "release a", p.step(Passed{Round: p.lease.Round}))
+	require.Equal(t, "ask a 0s", p.step(Notified{"a"}))
+	p.step(LeaseReply{Source: "a", Serial: p.serial["a"], Route: old, Voters: 3, Voting: true})
+	require.Equal(t, "release a", p.step(Applied{Round: p.lease.Round}))
 }
 
 // Rule: P-150.
 func TestDormantProxyPollsRarelyUntilItWakes(t *testing.T) {
-	require.Less(t, DormantPeriod, tellKept)
+	require.Less(t, DormantPeriod, reportTTL)
 	p := newProxy(t, "a")
 	p.g.SetDormant(true)
 	p.now += length
 	require.Equal(t, "ask a 250ms", p.step(Tick{}))
 	require.Equal(t, p.now+length/4, p.g.NextDeadline(), "a lease that is wanted is still renewed")
-	p.now += restAfter
+	p.now += idleAfter
 	require.Equal(t, "ask a 0s", p.step(Tick{}))
 	require.Equal(t, p.now+DormantPeriod, p.g.NextDeadline())
-	require.Equal(t, "ask a 0s", p.step(Bell{"a"}))
+	require.Equal(t, "ask a 0s", p.step(Notified{"a"}))
 	p.g.SetDormant(false)
 	require.Equal(t, "ask a 0s", p.step(Tick{}))
-	require.Equal(t, p.now+restPeriod, p.g.NextDeadline())
+	require.Equal(t, p.now+idlePeriod, p.g.NextDeadline())
 }

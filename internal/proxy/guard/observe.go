@@ -5,31 +5,31 @@ import (
 	"time"
 )
 
-// window is for how long an original is taken not to have helped anybody to be promoted,
+// observedLease is for how long an original is taken not to have helped anybody to be promoted,
 // from the moment on that it was asked. One that is elected promotes two of its ticks
 // later, of 52 ms at least.
 //
 // Rule: P-33.
-const window = 100 * time.Millisecond
+const observedLease = 100 * time.Millisecond
 
-// limitBeyond is how much later than its limit a failover has ended for sure.
-const limitBeyond = 10 * time.Second
+// failoverTimeoutMargin is how much later than its limit a failover has ended for sure.
+const failoverTimeoutMargin = 10 * time.Second
 
 // Vote is what a Sentinel has voted last. The zero Vote is none.
 type Vote struct {
-	Epoch uint64
-	For   string // a run id
+	Epoch     uint64
+	Candidate string // a run id
 }
 
-// shows is what an original has shown last; the zero value is for Sentinels of ours.
-type shows struct {
-	runID   string
-	vote    Vote
-	open    []openVote // that may lead to somebody's promotion still
-	leads   bool
-	forced  bool
-	limit   time.Duration
-	askedAt time.Duration
+// observedState is what an original has shown last; the zero value is for Sentinels of ours.
+type observedState struct {
+	runID           string
+	vote            Vote
+	openVotes       []openVote // that may lead to somebody's promotion still
+	leads           bool
+	forced          bool
+	failoverTimeout time.Duration
+	requestedAt     time.Duration
 }
 
 // openVote is one that may come to something. The next one hides it: an original shows
@@ -39,31 +39,31 @@ type openVote struct {
 	seenAt time.Duration
 }
 
-// see takes what an original shows. While that is no failover, it counts for a moment as
+// handleObservation takes what an original shows. While that is no failover, it counts for a moment as
 // if it had promised something.
 //
 // Rule: P-31, P-32.
-func (g *Guard) see(in Seen) {
-	s, ask := g.answered(in.Source, in.Serial)
+func (g *Guard) handleObservation(in Observation) {
+	s, ask := g.takePending(in.Source, in.Serial)
 	if s == nil {
 		return
 	}
-	s.shows.runID, s.shows.leads, s.shows.askedAt, s.toldAt, s.sync = in.RunID, in.Leads, ask.at, g.now, Sync{}
+	s.observed.runID, s.observed.leads, s.observed.requestedAt, s.repliedAt, s.sync = in.RunID, in.Leads, ask.sentAt, g.now, Sync{}
 	s.voting = false
-	if !in.Moves { // else what it told before holds, so that it is heeded
-		if in.Vote != s.shows.vote {
-			s.shows.vote, s.shows.open = in.Vote, append(s.shows.open, openVote{in.Vote, g.now})
+	if !in.Switching { // else what it told before holds, so that it is heeded
+		if in.Vote != s.observed.vote {
+			s.observed.vote, s.observed.openVotes = in.Vote, append(s.observed.openVotes, openVote{in.Vote, g.now})
 		}
-		s.shows.forced, s.shows.limit, s.told, s.voters = in.Forced, in.Limit, in.Route, in.Voters
+		s.observed.forced, s.observed.failoverTimeout, s.route, s.voters = in.Forced, in.FailoverTimeout, in.Route, in.Voters
 	}
-	g.follow()
-	g.followSync()
+	g.updateRoute()
+	g.updateSync()
 	switch {
-	case in.Serial <= s.floor || !ask.lease:
+	case in.Serial <= s.releasedSerial || !ask.wantsLease:
 	case g.isQuiet(s) && !g.sync.on:
-		s.grant = grant{route: g.route, until: ask.at + window*98/100}
+		s.grant = grant{route: g.route, until: ask.sentAt + observedLease*98/100}
 	case s.grant.until > g.now:
-		g.refused(s)
+		g.handleRefusal(s)
 	}
 }
 
@@ -72,8 +72,8 @@ func (g *Guard) see(in Seen) {
 //
 // Rule: P-32.
 func (g *Guard) isQuiet(s *source) bool {
-	s.shows.open = slices.DeleteFunc(s.shows.open, func(v openVote) bool { return g.hasEnded(v, s.shows.limit) })
-	return !s.shows.leads && len(s.shows.open) == 0
+	s.observed.openVotes = slices.DeleteFunc(s.observed.openVotes, func(v openVote) bool { return g.hasEnded(v, s.observed.failoverTimeout) })
+	return !s.observed.leads && len(s.observed.openVotes) == 0
 }
 
 // hasEnded reports whether a vote has led to the configuration that there is, or to
@@ -81,48 +81,48 @@ func (g *Guard) isQuiet(s *source) bool {
 //
 // Rule: P-32.
 func (g *Guard) hasEnded(v openVote, limit time.Duration) bool {
-	if v.Epoch <= g.route.Epoch || g.now >= v.seenAt+limit+limitBeyond {
+	if v.Epoch <= g.route.Epoch || g.now >= v.seenAt+limit+failoverTimeoutMargin {
 		return true
 	}
-	k := slices.IndexFunc(g.sources, func(o *source) bool { return o.shows.runID == v.For })
-	return k >= 0 && !g.sources[k].shows.leads && g.sources[k].shows.askedAt > v.seenAt
+	k := slices.IndexFunc(g.sources, func(o *source) bool { return o.observed.runID == v.Candidate })
+	return k >= 0 && !g.sources[k].observed.leads && g.sources[k].observed.requestedAt > v.seenAt
 }
 
-// forced reports whether an original promotes somebody by hand: it needs nobody's vote for that, so
+// hasForcedFailover reports whether an original promotes somebody by hand: it needs nobody's vote for that, so
 // that no promise keeps it from it.
 //
 // Rule: P-34.
-func (g *Guard) forced() bool {
-	return slices.ContainsFunc(g.sources, func(s *source) bool { return s.shows.forced && g.fresh(s) })
+func (g *Guard) hasForcedFailover() bool {
+	return slices.ContainsFunc(g.sources, func(s *source) bool { return s.observed.forced && g.isFresh(s) })
 }
 
-// promises reports whether s has promised something that still holds.
-func (g *Guard) promises(s *source) bool {
+// hasLease reports whether s has promised something that still holds.
+func (g *Guard) hasLease(s *source) bool {
 	return s.grant.route == g.route && s.grant.until > g.now && s.grant.record == g.sync.record
 }
 
-// observed is till when originals are taken not to have helped anybody. They count only
+// observedLeaseEnds is till when originals are taken not to have helped anybody. They count only
 // if none shows a failover, and beside Sentinels of ours only if each of these has
 // promised something: ours promotes at once when it is elected, and only its own vote
 // tells of it in time.
 //
 // Rule: P-30, P-31, P-34.
-func (g *Guard) observed() (ends []time.Duration) {
+func (g *Guard) observedLeaseEnds() (ends []time.Duration) {
 	known, ours := 0, 0
 	for _, s := range g.sources {
 		switch {
-		case s.shows.runID == "" && s.toldAt == 0: // nobody knows what it is
-		case s.shows.runID == "" && !g.promises(s):
+		case s.observed.runID == "" && s.repliedAt == 0: // nobody knows what it is
+		case s.observed.runID == "" && !g.hasLease(s):
 			return nil
-		case s.shows.runID == "":
+		case s.observed.runID == "":
 			known++
 			ours++
 		default:
 			known++
-			if g.fresh(s) && !g.isQuiet(s) {
+			if g.isFresh(s) && !g.isQuiet(s) {
 				return nil
 			}
-			if g.promises(s) {
+			if g.hasLease(s) {
 				ends = append(ends, s.grant.until)
 			}
 		}

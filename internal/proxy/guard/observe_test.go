@@ -11,14 +11,14 @@ import (
 
 // shows has an original answer its last request.
 func (p *proxy) shows(source string, r Route, v Vote, leads bool) {
-	require.Empty(p.t, p.step(Seen{Source: source, Serial: p.serial[source], Route: r, Voters: 3, RunID: "id-" + source, Vote: v, Leads: leads, Limit: 3 * time.Minute}))
+	require.Empty(p.t, p.step(Observation{Source: source, Serial: p.serial[source], Route: r, Voters: 3, RunID: "id-" + source, Vote: v, Leads: leads, FailoverTimeout: 3 * time.Minute}))
 }
 
 // again asks all, and has them answer.
 func (p *proxy) again(answer func()) {
 	p.wait(length / 4)
 	answer()
-	p.step(Wanted{})
+	p.step(WriteWanted{})
 }
 
 // Rule: P-31, P-32, P-33, P-34, I-42.
@@ -40,31 +40,31 @@ func TestOriginalsCountWhileTheyShowNoFailover(t *testing.T) {
 		}
 	}
 	p.again(func() { quiet("a") })
-	require.False(t, p.lease.Sends, "b and c may lead something")
+	require.False(t, p.lease.CanSend, "b and c may lead something")
 	p.again(func() {
 		quiet("a")
 		p.shows("c", old, Vote{6, "id-c"}, false)
 	})
-	require.False(t, p.lease.Sends, "c does not, as it says")
+	require.False(t, p.lease.CanSend, "c does not, as it says")
 	p.again(func() { quiet("a", "b") })
 	p.again(func() { quiet("a", "b") })
-	require.True(t, p.lease.Sends, "nor does b")
+	require.True(t, p.lease.CanSend, "nor does b")
 	p.again(func() {
 		quiet("a", "b")
 		p.shows("c", old, Vote{6, "id-c"}, true)
 	})
-	require.False(t, p.lease.Sends, "by hand")
+	require.False(t, p.lease.CanSend, "by hand")
 	p.again(func() {
 		quiet("a", "b")
-		require.Empty(t, p.step(Seen{Source: "c", Serial: p.serial["c"], RunID: "id-c", Leads: true, Moves: true}))
+		require.Empty(t, p.step(Observation{Source: "c", Serial: p.serial["c"], RunID: "id-c", Leads: true, Switching: true}))
 	})
-	require.False(t, p.lease.Sends, "by hand, and c has just moved on")
+	require.False(t, p.lease.CanSend, "by hand, and c has just moved on")
 	p.again(func() {
 		for _, s := range []string{"a", "b", "c"} {
 			p.shows(s, Route{new.Addr, 6}, Vote{6, "id-c"}, false)
 		}
 	})
-	require.True(t, p.lease.Sends)
+	require.True(t, p.lease.CanSend)
 	require.Equal(t, new.Addr, p.lease.Route.Addr)
 }
 
@@ -73,17 +73,17 @@ func TestOriginalsCountBesideOursOnlyIfAllOfThesePromise(t *testing.T) {
 	p := newProxy(t, "a b c")
 	p.told(old, length, "a")
 	p.shows("b", old, Vote{}, false)
-	require.False(t, p.lease.Sends, "c may be one of ours")
+	require.False(t, p.lease.CanSend, "c may be one of ours")
 	p.shows("c", old, Vote{}, false)
-	require.True(t, p.lease.Sends)
-	p.step(Lost{"a"})
+	require.True(t, p.lease.CanSend)
+	p.step(Disconnected{"a"})
 	for range 10 {
 		p.again(func() {
 			p.shows("b", old, Vote{}, false)
 			p.shows("c", old, Vote{}, false)
 		})
 	}
-	require.False(t, p.lease.Sends, "a may lead, and promote at once")
+	require.False(t, p.lease.CanSend, "a may lead, and promote at once")
 }
 
 // Rule: P-31.
@@ -96,19 +96,19 @@ func TestAnOriginalThatIsUpgradedIsOurs(t *testing.T) {
 	originals()
 	p.shows("c", old, Vote{}, false)
 	p.again(originals)
-	require.True(t, p.lease.Sends)
+	require.True(t, p.lease.CanSend)
 	for range 10 {
 		p.again(func() {
 			originals()
 			p.told(old, 0, "c")
 		})
 	}
-	require.False(t, p.lease.Sends, "it may lead, and promote at once")
+	require.False(t, p.lease.CanSend, "it may lead, and promote at once")
 	p.again(func() {
 		originals()
 		p.told(old, length, "c")
 	})
-	require.True(t, p.lease.Sends)
+	require.True(t, p.lease.CanSend)
 }
 
 // Rule: P-34.
@@ -117,22 +117,22 @@ func TestNoPromiseKeepsAnOriginalFromAFailoverByHand(t *testing.T) {
 	ours := func() { p.told(old, length, "a", "b") }
 	ours()
 	p.shows("c", old, Vote{}, false)
-	require.True(t, p.lease.Sends)
+	require.True(t, p.lease.CanSend)
 	p.again(func() {
 		ours()
 		p.shows("c", old, Vote{5, "id-c"}, true)
 	})
-	require.True(t, p.lease.Sends, "it needs the vote of one that has promised something")
+	require.True(t, p.lease.CanSend, "it needs the vote of one that has promised something")
 	p.again(func() {
 		ours()
-		p.step(Seen{Source: "c", Serial: p.serial["c"], Route: old, Voters: 3, RunID: "id-c", Vote: Vote{5, "id-c"}, Leads: true, Forced: true})
+		p.step(Observation{Source: "c", Serial: p.serial["c"], Route: old, Voters: 3, RunID: "id-c", Vote: Vote{5, "id-c"}, Leads: true, Forced: true})
 	})
-	require.False(t, p.lease.Sends)
+	require.False(t, p.lease.CanSend)
 	p.again(func() {
 		ours()
 		p.shows("c", old, Vote{5, "id-c"}, false)
 	})
-	require.True(t, p.lease.Sends, "it has given up")
+	require.True(t, p.lease.CanSend, "it has given up")
 }
 
 // Rule: P-11: what a running 7.0.15 answers.
@@ -151,19 +151,19 @@ func TestWhatAnOriginalShows(t *testing.T) {
 		return text("name", "mm", "ip", "10.0.0.1", "port", "6379", "flags", flags, "config-epoch", "4", "num-other-sentinels", "2", "failover-timeout", "180000")
 	}
 	here, there := text("10.0.0.1", "6379"), text("10.0.0.2", "6379")
-	in, own := LooksSeen("a", 7, "id", "", []resp.Value{here, row("master"), vote("*", 0), here})
+	in, own := ParseObservation("a", 7, "id", "", []resp.Value{here, row("master"), vote("*", 0), here})
 	require.Equal(t, "10.0.0.1:6379", own)
 	require.True(t, in.Leads, "it was asked about another address: its vote is not known")
 	require.Equal(t, old, in.Route)
 
-	in, _ = LooksSeen("a", 7, "id", own, []resp.Value{here, row("master"), vote("x", 4), here})
-	require.Equal(t, Seen{Source: "a", Serial: 7, Route: old, Voters: 3, RunID: "id", Vote: Vote{4, "x"}, Limit: 3 * time.Minute}, in)
-	in, _ = LooksSeen("a", 7, "id", own, []resp.Value{here, row("master,failover_in_progress"), vote("x", 4), here})
+	in, _ = ParseObservation("a", 7, "id", own, []resp.Value{here, row("master"), vote("x", 4), here})
+	require.Equal(t, Observation{Source: "a", Serial: 7, Route: old, Voters: 3, RunID: "id", Vote: Vote{4, "x"}, FailoverTimeout: 3 * time.Minute}, in)
+	in, _ = ParseObservation("a", 7, "id", own, []resp.Value{here, row("master,failover_in_progress"), vote("x", 4), here})
 	require.True(t, in.Leads)
 	require.False(t, in.Forced)
-	in, _ = LooksSeen("a", 7, "id", own, []resp.Value{here, row("master,failover_in_progress,force_failover"), vote("x", 4), here})
+	in, _ = ParseObservation("a", 7, "id", own, []resp.Value{here, row("master,failover_in_progress,force_failover"), vote("x", 4), here})
 	require.True(t, in.Forced)
-	in, _ = LooksSeen("a", 7, "id", own, []resp.Value{there, row("master,failover_in_progress"), vote("x", 4), there})
+	in, _ = ParseObservation("a", 7, "id", own, []resp.Value{there, row("master,failover_in_progress"), vote("x", 4), there})
 	require.False(t, in.Leads, "it has promoted somebody, and names that one")
 	require.Equal(t, "10.0.0.2:6379", in.Route.Addr)
 	for _, torn := range [][]resp.Value{
@@ -172,10 +172,10 @@ func TestWhatAnOriginalShows(t *testing.T) {
 		{here, resp.Err("ERR"), vote("x", 4), here},
 		{here, row("master"), resp.Err("ERR"), here},
 	} {
-		in, _ = LooksSeen("a", 7, "id", own, torn)
+		in, _ = ParseObservation("a", 7, "id", own, torn)
 		require.True(t, in.Leads)
-		require.Equal(t, torn[3].Elems != nil && torn[3].Elems[0].Str == "10.0.0.2", in.Moves)
+		require.Equal(t, torn[3].Elems != nil && torn[3].Elems[0].Str == "10.0.0.2", in.Switching)
 		require.Zero(t, in.Route)
 	}
-	require.Equal(t, []string{"SENTINEL", "IS-MASTER-DOWN-BY-ADDR", "::1", "7", "0", nobody}, Looks("mm", "[::1]:7")[2])
+	require.Equal(t, []string{"SENTINEL", "IS-MASTER-DOWN-BY-ADDR", "::1", "7", "0", unusedRunID}, ObserveCommands("mm", "[::1]:7")[2])
 }

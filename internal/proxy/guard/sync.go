@@ -32,8 +32,8 @@ func (g *Guard) SyncOffAt() time.Duration { return g.sync.offAt }
 func (g *Guard) noteSyncOff() {
 	var asked []time.Duration
 	for _, s := range g.sources {
-		if g.fresh(s) && !s.sync.On && !s.voting { // its vote may be turning the mode on
-			asked = append(asked, s.askedAt)
+		if g.isFresh(s) && !s.sync.On && !s.voting { // its vote may be turning the mode on
+			asked = append(asked, s.requestedAt)
 		}
 	}
 	need := g.voters() - g.voters()/2
@@ -43,11 +43,11 @@ func (g *Guard) noteSyncOff() {
 	}
 }
 
-// followSync turns the mode on as soon as one Sentinel reports it. It ends only when enough
+// updateSync turns the mode on as soon as one Sentinel reports it. It ends only when enough
 // Sentinels for a lease say so, because a proxy that hears nothing must not fall back.
 //
 // Rule: SY-7.
-func (g *Guard) followSync() {
+func (g *Guard) updateSync() {
 	g.noteSyncOff()
 	m := &g.sync
 	if m.route != g.route {
@@ -56,7 +56,7 @@ func (g *Guard) followSync() {
 	on, off := 0, 0
 	for _, s := range g.sources {
 		switch {
-		case !g.fresh(s) || s.told != g.route:
+		case !g.isFresh(s) || s.route != g.route:
 		case !s.sync.On:
 			off++
 		case s.sync.Record != "":
@@ -72,15 +72,15 @@ func (g *Guard) followSync() {
 	}
 }
 
-// shownSync is the mode of a lease that lasts until a time. A lease from before the mode was
+// leaseSync is the mode of a lease that lasts until a time. A lease from before the mode was
 // turned on stays asynchronous, so that the writes in flight get their replies.
-func (g *Guard) shownSync(until time.Duration) Sync {
+func (g *Guard) leaseSync(until time.Duration) Sync {
 	if !g.sync.on || until > 0 && g.sync.record == "" {
 		return Sync{}
 	}
 	shown := Sync{On: true, Record: g.sync.record}
 	for _, s := range g.sources {
-		if until == 0 && shown.Reason == "" && g.fresh(s) && s.told == g.route {
+		if until == 0 && shown.Reason == "" && g.isFresh(s) && s.route == g.route {
 			shown.Reason = s.sync.Reason
 		}
 	}

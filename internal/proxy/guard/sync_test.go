@@ -14,7 +14,7 @@ var recorded = Sync{On: true, Record: "record"}
 // toldSync has sources answer their last request, of three voters.
 func (p *proxy) toldSync(r Route, granted time.Duration, mode Sync, sources ...string) {
 	for _, s := range sources {
-		p.step(Told{Source: s, Serial: p.serial[s], Route: r, Granted: granted, Voters: 3, Sync: mode})
+		p.step(LeaseReply{Source: s, Serial: p.serial[s], Route: r, Granted: granted, Voters: 3, Sync: mode})
 	}
 }
 
@@ -26,7 +26,7 @@ func TestOnlyLeasesWithTheRecordCount(t *testing.T) {
 	require.Zero(t, p.lease.Until)
 	require.Equal(t, recorded, p.lease.Sync)
 	p.toldSync(old, length, recorded, "c")
-	require.True(t, p.lease.Sends)
+	require.True(t, p.lease.CanSend)
 	require.Equal(t, recorded, p.lease.Sync)
 }
 
@@ -50,10 +50,10 @@ func TestAsynchronousLeaseRunsOut(t *testing.T) {
 func TestModeEndsOnlyInALaterEpoch(t *testing.T) {
 	p := newProxy(t, "a b c")
 	p.toldSync(old, length, recorded, "a", "b", "c")
-	p.wait(2 * tellKept)
+	p.wait(2 * reportTTL)
 	require.Equal(t, recorded, p.lease.Sync, "no Sentinel responds")
 
-	p.step(Wanted{})
+	p.step(WriteWanted{})
 	p.toldSync(old, length, Sync{}, "a", "b", "c")
 	require.Zero(t, p.lease.Until, "the Sentinels have lost the record")
 
@@ -63,17 +63,17 @@ func TestModeEndsOnlyInALaterEpoch(t *testing.T) {
 	p.toldSync(new, length, Sync{}, "b")
 	p.wait(length / 4)
 	p.toldSync(new, length, Sync{}, "a", "b")
-	require.True(t, p.lease.Sends)
+	require.True(t, p.lease.CanSend)
 	require.Zero(t, p.lease.Sync)
 }
 
 // Rule: SY-7.
 func TestAnswerWithSyncFields(t *testing.T) {
 	row := []resp.Value{resp.Str("mm"), resp.Str("10.0.0.1"), resp.Int(6379), resp.Int(4), resp.Int(250), resp.Int(3), resp.Str("")}
-	want := Told{Source: "a", Serial: 1, Route: old, Granted: length, Voters: 3}
-	require.Equal(t, want, Answer("a", 1, resp.List(resp.List(row...))))
+	want := LeaseReply{Source: "a", Serial: 1, Route: old, Granted: length, Voters: 3}
+	require.Equal(t, want, ParseLeaseReply("a", 1, resp.List(resp.List(row...))))
 	want.Sync = Sync{true, "record", "reason"}
-	require.Equal(t, want, Answer("a", 1, resp.List(resp.List(append(row, resp.Str("record"), resp.Str("reason"))...))))
+	require.Equal(t, want, ParseLeaseReply("a", 1, resp.List(resp.List(append(row, resp.Str("record"), resp.Str("reason"))...))))
 }
 
 // Rule: SY-17.

@@ -32,7 +32,7 @@ type walk struct {
 	shown  []guard.Lease // on their way to him who writes
 	lease  guard.Lease   // by which he goes
 	open   bool          // a write waits for its reply
-	passed []guard.Passed
+	passed []guard.Applied
 
 	acked int
 	wrong string   // what must not be
@@ -46,7 +46,7 @@ type granter struct {
 	serial        int64         // of the lease that it has granted last
 	until         time.Duration // when that is over
 	requests      []guard.Action
-	answers       []guard.Told
+	answers       []guard.LeaseReply
 }
 
 // chances are the things that may happen; most are about one Sentinel.
@@ -62,9 +62,9 @@ func randomWalk(seed uint64, tells bool) *walk {
 	}
 	w.trouble = 0.1 * float64(w.r.IntN(6))
 	w.guard = guard.New(w.now, 250*time.Millisecond)
-	w.step(guard.Wanted{})
+	w.step(guard.WriteWanted{})
 	for i := range w.sentinels {
-		w.step(guard.Found{Source: name(i)})
+		w.step(guard.Connected{Source: name(i)})
 	}
 	for k := 0; k < 500 && w.wrong == ""; k++ {
 		n, what := w.r.IntN(sum(w.weights)), 0
@@ -97,11 +97,11 @@ func (w *walk) step(in guard.Input) {
 	for _, a := range w.guard.Step(w.now, in) {
 		source := ""
 		switch a := a.(type) {
-		case guard.Ask:
+		case guard.Request:
 			source = a.Source
 		case guard.Release:
 			source = a.Source
-		case guard.Show:
+		case guard.Publish:
 			w.shown = append(w.shown, a.Lease)
 			continue
 		}
@@ -117,17 +117,17 @@ func (w *walk) wait(*granter, string) {
 	}
 }
 
-func (w *walk) want(*granter, string) { w.step(guard.Wanted{}) }
+func (w *walk) want(*granter, string) { w.step(guard.WriteWanted{}) }
 
-func (w *walk) ring(_ *granter, name string) { w.step(guard.Bell{Source: name}) }
+func (w *walk) ring(_ *granter, name string) { w.step(guard.Notified{Source: name}) }
 
 // reconnect loses the answers. What was asked for may arrive still.
 func (w *walk) reconnect(s *granter, name string) {
 	if w.r.Chance(0.1) {
 		s.answers = nil
 		w.tell("%s is connected to anew", name)
-		w.step(guard.Lost{Source: name})
-		w.step(guard.Found{Source: name})
+		w.step(guard.Disconnected{Source: name})
+		w.step(guard.Connected{Source: name})
 	}
 }
 
@@ -146,10 +146,10 @@ func (w *walk) request(s *granter, name string) {
 		w.tell("%s has back what was asked for up to %d; it has granted %d", name, back.Serial, s.serial)
 		return
 	}
-	ask := r.(guard.Ask)
-	a := guard.Told{Source: name, Serial: ask.Serial, Route: guard.Route{Addr: "10.0.0.1:6379", Epoch: s.config}, Voters: voters}
-	if ask.For > 0 && s.voted <= s.config && ask.Serial > s.serial && !w.r.Chance(w.trouble) {
-		a.Granted, s.serial, s.until = ask.For, ask.Serial, max(s.until, w.now+ask.For)
+	ask := r.(guard.Request)
+	a := guard.LeaseReply{Source: name, Serial: ask.Serial, Route: guard.Route{Addr: "10.0.0.1:6379", Epoch: s.config}, Voters: voters}
+	if ask.Duration > 0 && s.voted <= s.config && ask.Serial > s.serial && !w.r.Chance(w.trouble) {
+		a.Granted, s.serial, s.until = ask.Duration, ask.Serial, max(s.until, w.now+ask.Duration)
 	}
 	w.tell("%s grants %v for request %d", name, a.Granted, a.Serial)
 	s.answers = append(s.answers, a)
@@ -195,7 +195,7 @@ func (w *walk) adopt(*granter, string) {
 }
 
 func (w *walk) report() {
-	w.passed = append(w.passed, guard.Passed{Round: w.lease.Round, Drained: !w.lease.Sends && !w.open})
+	w.passed = append(w.passed, guard.Applied{Round: w.lease.Round, Drained: !w.lease.CanSend && !w.open})
 }
 
 func (w *walk) confirm(*granter, string) {
@@ -212,7 +212,7 @@ func (w *walk) write(*granter, string) {
 	switch {
 	case w.now >= w.lease.Until:
 	case !w.open:
-		w.open = w.lease.Sends
+		w.open = w.lease.CanSend
 	case w.promoted > w.lease.Route.Epoch:
 		w.wrong = fmt.Sprintf("a write is acknowledged that the master of epoch %d executed after a promotion in epoch %d", w.lease.Route.Epoch, w.promoted)
 	default:

@@ -111,7 +111,7 @@ func (l *loop) control(ctx context.Context, q order) {
 		} else {
 			h := &l.byHand
 			if !h.holds() {
-				h.drained = h.drained && !l.shown.Sends
+				h.drained = h.drained && !l.shown.CanSend
 			}
 			h.till, h.holders = time.Now().Add(d), append(h.holders, q.answer)
 			l.publish(ctx)
@@ -138,7 +138,7 @@ func (h *byHand) holds() bool { return !h.till.IsZero() }
 
 // limit stops new writes during a hold. It keeps the lease, so that writes in flight still get their replies.
 func (h *byHand) limit(l guard.Lease) guard.Lease {
-	l.Sends = l.Sends && !h.holds()
+	l.CanSend = l.CanSend && !h.holds()
 	return l
 }
 
@@ -186,9 +186,9 @@ func (l *loop) status() resp.Value {
 		state = "no master is known"
 	case l.byHand.holds():
 		state = "held by hand"
-	case !l.shown.Sends && l.engine.Clients(engine.Main) > 0 && !l.heldAt.IsZero():
+	case !l.shown.CanSend && l.engine.Clients(engine.Main) > 0 && !l.heldAt.IsZero():
 		state = "waits for leases"
-	case !l.shown.Sends:
+	case !l.shown.CanSend:
 		state = "rests" // leases are asked for when somebody writes
 	}
 	return pairsOf(slices.Concat([][2]string{

@@ -11,7 +11,7 @@ import (
 
 // Rule: P-56: what was sent before a hold is answered, however long it takes the master; nothing new is sent.
 func TestAHoldLetsWritesEnd(t *testing.T) {
-	shown := guard.Lease{Until: time.Minute, Sends: true}
+	shown := guard.Lease{Until: time.Minute, CanSend: true}
 	var h byHand
 	require.Equal(t, shown, h.limit(shown))
 	h = byHand{till: time.Now()}

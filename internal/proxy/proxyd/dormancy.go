@@ -143,7 +143,7 @@ func (l *loop) wake(ctx context.Context) {
 	l.g.SetDormant(false)
 	l.adjustReadDeadlines()
 	l.lookAt, l.polledAt = time.Time{}, time.Time{}
-	l.step(ctx, guard.Wanted{}) // the first write then needs no further round trip
+	l.step(ctx, guard.WriteWanted{}) // the first write then needs no further round trip
 	l.publish(ctx)
 }
 

@@ -90,7 +90,7 @@ func (l *loop) checkIsolation(ctx context.Context) {
 		}
 	}
 	evidence.MasterSighted = sightings > 0
-	evidence.HasLease = l.shown.Sends && l.shown.Until > engine.Now()
+	evidence.HasLease = l.shown.CanSend && l.shown.Until > engine.Now()
 
 	verdict := isolationVerdict{reason: w.detector.Observe(engine.Now(), evidence, l.set.Hold)}
 	verdict.readOnly = verdict.reason != "" && evidence.MasterFails && len(l.readers) == 0

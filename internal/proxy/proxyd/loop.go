@@ -37,7 +37,7 @@ type loop struct {
 	holder    string
 	sentinels []*sentinel
 	heard     chan heard
-	passed    chan guard.Passed
+	passed    chan guard.Applied
 	lookAt    time.Time
 	polledAt  time.Time // when pollServers last queried the Sentinels
 	polled    bool      // a Sentinel has replied to both of its queries
@@ -77,7 +77,7 @@ func newLoop(set *Settings, keys *keys, log *slog.Logger) *loop {
 	return &loop{
 		tracking: newTracking(set, keys, log), g: guard.New(engine.Now(), length), holder: holder + syncrep.HolderSuffix,
 		login: loginCheck{results: make(chan error, 1)}, isolation: isolationWatch{results: make(chan pathTest, 1)},
-		heard: make(chan heard), passed: make(chan guard.Passed, 1), leaving: make(chan bool), readOnly: set.hasReadOnlyEndpoint(),
+		heard: make(chan heard), passed: make(chan guard.Applied, 1), leaving: make(chan bool), readOnly: set.hasReadOnlyEndpoint(),
 	}
 }
 
@@ -131,7 +131,7 @@ func (l *loop) run(ctx context.Context) {
 			if q.wantLease { // for /readyz, whose checks need a current route
 				l.dormancy.sleep(true)
 				l.wake(ctx)
-				l.step(ctx, guard.Wanted{})
+				l.step(ctx, guard.WriteWanted{})
 			}
 			q.reply <- l.currentSnapshot()
 		case result := <-l.resolver.results:
@@ -144,7 +144,7 @@ func (l *loop) run(ctx context.Context) {
 			l.checkDormancy(ctx)
 			l.reportRefusal() // before the lease request, which would end an older report
 			if l.engine.Wrote() || !l.heldAt.IsZero() {
-				l.step(ctx, guard.Wanted{})
+				l.step(ctx, guard.WriteWanted{})
 			}
 			l.step(ctx, guard.Tick{})
 			l.checkHold(ctx)
@@ -219,15 +219,15 @@ func (l *loop) watch(ctx context.Context, addr string, seed bool) {
 func (l *loop) step(ctx context.Context, in guard.Input) {
 	for _, a := range l.g.Step(engine.Now(), in) {
 		switch a := a.(type) {
-		case guard.Ask:
+		case guard.Request:
 			if s := l.byRunID(a.Source); s != nil {
 				s.look(a, l.holder, l.set.Master)
 			}
 		case guard.Release:
 			if s := l.byRunID(a.Source); s != nil && !s.original {
-				s.ask(askNothing, guard.Words(l.holder, a.Serial, 0, true, l.set.Master)...)
+				s.ask(askNothing, guard.LeaseCommand(l.holder, a.Serial, 0, true, l.set.Master)...)
 			}
-		case guard.Show:
+		case guard.Publish:
 			l.show(ctx, a.Lease)
 		}
 	}
@@ -246,13 +246,13 @@ func (l *loop) byRunID(id string) *sentinel {
 //
 // Rule: P-11.
 func (l *loop) want(ctx context.Context) {
-	if l.shown.Sends {
+	if l.shown.CanSend {
 		l.isolation.requestsFail = true
 	}
-	if l.heldAt.IsZero() && !l.shown.Sends {
+	if l.heldAt.IsZero() && !l.shown.CanSend {
 		l.heldAt = time.Now()
 	}
-	l.step(ctx, guard.Wanted{})
+	l.step(ctx, guard.WriteWanted{})
 	if time.Since(l.askedAt) < askGap {
 		return
 	}
@@ -260,7 +260,7 @@ func (l *loop) want(ctx context.Context) {
 	for _, s := range l.sentinels {
 		// Further requests would only delay the replies of a slow Sentinel until the guard ignores them.
 		if s.connected() && !s.hasPending(askLease) && !s.hasPending(askLook) {
-			l.step(ctx, guard.Bell{Source: s.runID})
+			l.step(ctx, guard.Notified{Source: s.runID})
 		}
 	}
 	// A server may have a new IP address or run ID. These queries follow the lease requests so as not to delay them.
@@ -274,7 +274,7 @@ func (l *loop) show(ctx context.Context, next guard.Lease) {
 		l.log.Info("routing to master "+next.Route.Addr, "epoch", next.Route.Epoch)
 		l.polledAt = time.Time{}
 	}
-	if held := time.Since(l.heldAt); next.Sends && !l.heldAt.IsZero() {
+	if held := time.Since(l.heldAt); next.CanSend && !l.heldAt.IsZero() {
 		if held >= shortHold || next.Route != l.shown.Route && l.shown.Route.Addr != "" {
 			l.log.Warn("writes resumed on master "+next.Route.Addr, "after", held.Round(time.Millisecond))
 		}
@@ -297,7 +297,7 @@ func (l *loop) hear(ctx context.Context, h heard) {
 		s.greet(l.set)
 	case h.read && h.value.Kind == resp.Push && !s.confirmsSubscription(h.value):
 		if e := h.value.Elems; len(e) == 3 && e[0].Str == "message" && s.runID != "" && slices.Contains(strings.Fields(e[2].Str), l.set.Master) {
-			l.step(ctx, guard.Bell{Source: s.runID})
+			l.step(ctx, guard.Notified{Source: s.runID})
 		}
 	case h.read && len(s.asked) > 0:
 		what := s.asked[0]
@@ -308,7 +308,7 @@ func (l *loop) hear(ctx context.Context, h heard) {
 			s.problems.unreachable(l.log, s.addr, h.over)
 		}
 		if s.conn != nil && s.runID != "" {
-			l.step(ctx, guard.Lost{Source: s.runID})
+			l.step(ctx, guard.Disconnected{Source: s.runID})
 		}
 		s.conn = nil
 		l.publish(ctx)
@@ -363,7 +363,7 @@ func (l *loop) answer(ctx context.Context, s *sentinel, to asked, v resp.Value) 
 			l.step(ctx, in)
 		}
 	case what == askLease:
-		told := guard.Answer(s.runID, to.serial, v)
+		told := guard.ParseLeaseReply(s.runID, to.serial, v)
 		if told.Voters > s.voters {
 			l.lookAt = time.Time{} // it has met a peer whose lease may be needed
 		}
@@ -389,7 +389,7 @@ func (l *loop) answer(ctx context.Context, s *sentinel, to asked, v resp.Value) 
 			return
 		}
 		s.runID = v.Str
-		l.step(ctx, guard.Found{Source: s.runID})
+		l.step(ctx, guard.Connected{Source: s.runID})
 		l.lookAt, l.polledAt = time.Time{}, time.Time{}
 	case what == askMaster:
 		fields := reply.FieldsOf(v)
@@ -440,7 +440,7 @@ func (l *loop) know(master map[string]string) {
 
 func (l *loop) currentSnapshot() snapshot {
 	state := snapshot{nodes: engine.Single(l.master).Nodes(), readers: l.readers, isolated: l.isolation.verdict.err()}
-	if l.shown.Sends {
+	if l.shown.CanSend {
 		state.lease = max(0, l.shown.Until-engine.Now())
 	}
 	for _, s := range l.sentinels {

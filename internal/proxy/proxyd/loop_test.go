@@ -80,7 +80,7 @@ func TestWaitingClientsDoNotFloodASlowSentinel(t *testing.T) {
 	go func() { _, _ = io.Copy(io.Discard, far) }() // it ends when conn closes
 	s := &sentinel{conn: conn, runID: "slow"}
 	l.sentinels = []*sentinel{s}
-	l.step(t.Context(), guard.Found{Source: s.runID})
+	l.step(t.Context(), guard.Connected{Source: s.runID})
 
 	const wants = 1000
 	for range wants {

@@ -248,7 +248,7 @@ func (s *server) startEngine(set *Settings) (err error) {
 	} else {
 		l := newLoop(set, s.keys, s.log)
 		s.tracker, s.tracking = l, &l.tracking
-		o.Applied = func(in guard.Passed) { newest(l.passed, in) }
+		o.Applied = func(in guard.Applied) { newest(l.passed, in) }
 	}
 	if hold < 0 {
 		hold = firstHold

@@ -202,7 +202,7 @@ func (l *loop) publish(ctx context.Context) {
 		l.publishReplicas(ctx)
 	}
 	l.resolver.prune()
-	if l.shown.Sends && master.Addr.IsValid() && resolved(l.readers) && l.polled {
+	if l.shown.CanSend && master.Addr.IsValid() && resolved(l.readers) && l.polled {
 		l.markReady()
 	}
 }

@@ -151,11 +151,11 @@ func (p *Proxy) step(in guard.Input) {
 	p.countVoters()
 	for _, a := range p.guard.Step(p.clock(), in) {
 		switch a := a.(type) {
-		case guard.Ask:
-			p.ask(a.Source, a.Serial, a.For, false)
+		case guard.Request:
+			p.ask(a.Source, a.Serial, a.Duration, false)
 		case guard.Release:
 			p.ask(a.Source, a.Serial, 0, true)
-		case guard.Show:
+		case guard.Publish:
 			p.seeAt = max(p.seeAt, p.w.now+p.stall())
 			p.w.At(p.seeAt, func() { p.do(func() { p.see(a.Lease) }) })
 		}
@@ -180,9 +180,9 @@ func (p *Proxy) ask(name string, serial int64, length time.Duration, release boo
 	s := p.sources[k]
 	c := s.c
 	p.sendAt = max(p.sendAt, p.w.now+p.stall())
-	requests := [][]string{guard.Words(p.name, serial, length, release, p.group)}
+	requests := [][]string{guard.LeaseCommand(p.name, serial, length, release, p.group)}
 	if s.of.opt.Original {
-		requests = guard.Looks(p.group, s.own)
+		requests = guard.ObserveCommands(p.group, s.own)
 	}
 	if s.of.opt.Original && release {
 		return // it has promised nothing
@@ -209,13 +209,13 @@ func (p *Proxy) see(l guard.Lease) {
 
 // confirm tells the Guard that nothing goes by an earlier Lease any more.
 func (p *Proxy) confirm() {
-	p.step(guard.Passed{Round: p.lease.Round, Drained: p.backend == nil || p.backend.open == 0})
+	p.step(guard.Applied{Round: p.lease.Round, Drained: p.backend == nil || p.backend.open == 0})
 }
 
 // write sends one write, if the Lease lets it.
 func (p *Proxy) write() {
-	p.step(guard.Wanted{})
-	if !p.lease.Sends || p.clock() >= p.lease.Until {
+	p.step(guard.WriteWanted{})
+	if !p.lease.CanSend || p.clock() >= p.lease.Until {
 		return
 	}
 	if p.backend == nil || p.backend.route != p.lease.Route {
@@ -308,23 +308,23 @@ func (p *Proxy) fromSentinel(s *source, m *msg) {
 	case msgUp:
 		s.up = true
 		s.c.send(0, msg{kind: msgRequest, cmds: [][]string{{"SUBSCRIBE", leaseBell}}})
-		p.step(guard.Found{Source: s.of.name})
+		p.step(guard.Connected{Source: s.of.name})
 	case msgRefused, msgDown:
 		if s.up {
-			p.step(guard.Lost{Source: s.of.name})
+			p.step(guard.Disconnected{Source: s.of.name})
 		}
 		s.up = false
 		p.w.after(100*time.Millisecond, call(func() { p.do(func() { p.dialSentinel(s) }) }), 0)
 	case msgPush:
 		if m.text == p.group {
-			p.step(guard.Bell{Source: s.of.name})
+			p.step(guard.Notified{Source: s.of.name})
 		}
 	case msgReply:
 		switch {
 		case s.of.opt.Original:
 			p.look(s, m)
 		case m.value.Kind == resp.Array:
-			in := guard.Answer(s.of.name, int64(m.tag), m.value)
+			in := guard.ParseLeaseReply(s.of.name, int64(m.tag), m.value)
 			s.voters, s.votersAt = in.Voters, p.w.now
 			p.step(in)
 		}
@@ -333,13 +333,13 @@ func (p *Proxy) fromSentinel(s *source, m *msg) {
 
 // look takes an answer of an original. What it tells counts when all have come.
 func (p *Proxy) look(s *source, m *msg) {
-	if s.looks = append(s.looks, m.value); len(s.looks) < len(guard.Looks(p.group, "")) {
+	if s.looks = append(s.looks, m.value); len(s.looks) < len(guard.ObserveCommands(p.group, "")) {
 		return
 	}
-	var in guard.Seen
-	in, s.own = guard.LooksSeen(s.of.name, int64(m.tag), s.of.ID(), s.own, s.looks)
+	var in guard.Observation
+	in, s.own = guard.ParseObservation(s.of.name, int64(m.tag), s.of.ID(), s.own, s.looks)
 	s.looks = nil
-	if !in.Moves {
+	if !in.Switching {
 		s.voters, s.votersAt = in.Voters, p.w.now
 	}
 	p.step(in)
@@ -373,7 +373,7 @@ func (p *Proxy) fromMaster(b *backend, m *msg) {
 				if !executed {
 					p.leave()
 				}
-				if !p.lease.Sends {
+				if !p.lease.CanSend {
 					p.confirm()
 				}
 			})

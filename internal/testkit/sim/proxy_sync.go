@@ -138,7 +138,7 @@ func (p *Proxy) release() {
 		p.w.check.sync.acknowledged(p, op, b.route.Epoch, p.lease.Sync.On)
 	}
 	p.runBarrier(b)
-	if b.open < before && !p.lease.Sends {
+	if b.open < before && !p.lease.CanSend {
 		p.confirm()
 	}
 }
