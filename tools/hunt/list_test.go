@@ -348,35 +348,35 @@ var defects = []defect{
 	{name: "the own vote does not wait for leases", test: "TestTheOwnVoteWaitsForLeases", edits: []edit{
 		{"sentinel/elect.go", "return m.failover.voteSeq <= c.durableSeq && c.now.Mono >= c.leasedUntil(m)", "return m.failover.voteSeq <= c.durableSeq"},
 	}},
-	{name: "a lease counts from its answer", test: "TestNothingIsGivenBackThatIsCountedOn", shows: "keep their votes", edits: []edit{
-		{"internal/proxy/guard/guard.go", "s.grant = grant{in.Route, ask.at + ", "s.grant = grant{in.Route, g.now + "},
+	{name: "a lease counts from its answer", test: "TestNoLeaseIsReleasedWhileInUse", shows: "withhold their votes", edits: []edit{
+		{"internal/proxy/guard/guard.go", "s.grant = grant{in.Route, req.sentAt + ", "s.grant = grant{in.Route, g.now + "},
 	}},
 	{name: "replies are passed on without a lease", rule: "I-40", proxies: true, edits: []edit{
 		{"internal/testkit/sim/proxy.go", "case p.clock() < p.lease.Until:", "case true:"},
 	}},
 	{name: "one lease too few", rule: "I-40|I-41", proxies: true, edits: []edit{
-		{"internal/proxy/guard/guard.go", "need := g.voters() - g.voters()/2", "need := max(1, g.voters() - g.voters()/2 - 1)"},
+		{"internal/proxy/guard/guard.go", "need := g.leasesNeeded()", "need := max(1, g.leasesNeeded()-1)"},
 	}},
-	{name: "a lease counts for all its time, whatever the clocks", test: "TestItTakesAsManyAsCanPreventAnElection", edits: []edit{
+	{name: "a lease counts for all its time, whatever the clocks", test: "TestLeaseNeedsEnoughSentinelsToPreventAnElection", edits: []edit{
 		{"internal/proxy/guard/guard.go", "in.Granted*98/100", "in.Granted"},
 	}},
-	{name: "leases of any configuration count", test: "TestItTakesAsManyAsCanPreventAnElection", edits: []edit{
+	{name: "leases of any configuration count", test: "TestLeaseNeedsEnoughSentinelsToPreventAnElection", edits: []edit{
 		{"internal/proxy/guard/observe.go", "return s.grant.route == g.route && s.grant.until > g.now", "return s.grant.until > g.now"},
 	}},
 	{name: "a lease is given back and goes on counting", rule: "I-40", proxies: true, edits: []edit{
-		{"internal/proxy/guard/guard.go", "s.grant, s.floor = grant{}, g.serial", "s.floor = g.serial"},
+		{"internal/proxy/guard/guard.go", "s.grant, s.releasedSerial = grant{}, g.serial", "s.releasedSerial = g.serial"},
 	}},
-	{name: "a RELEASE ends what was promised while it waited", test: "TestNewerPromisesAreNotGivenBackWithOlderOnes", edits: []edit{
+	{name: "a RELEASE ends what was promised while it waited", test: "TestReleaseKeepsNewerLeases", edits: []edit{
 		{"internal/proxy/guard/guard.go", "out = append(out, r.Release)", "out = append(out, Release{Source: r.Source, Serial: g.serial})"},
 	}},
-	{name: "votes of originals that a later one hides are forgotten", test: "TestOriginalsCountWhileTheyShowNoFailover", edits: []edit{
-		{"internal/proxy/guard/observe.go", "append(s.shows.open, openVote{in.Vote, g.now})", "[]openVote{{in.Vote, g.now}}"},
+	{name: "votes of originals that a later one hides are forgotten", test: "TestRedisSentinelsCountWhileTheyShowNoFailover", edits: []edit{
+		{"internal/proxy/guard/observe.go", "append(s.observed.openVotes, openVote{in.Vote, g.now})", "[]openVote{{in.Vote, g.now}}"},
 	}},
-	{name: "an original that leads by hand is not heeded", test: "TestOriginalsCountWhileTheyShowNoFailover", edits: []edit{
-		{"internal/proxy/guard/observe.go", "return !s.shows.leads && len(s.shows.open) == 0", "return len(s.shows.open) == 0"},
+	{name: "an original that leads by hand is not heeded", test: "TestRedisSentinelsCountWhileTheyShowNoFailover", edits: []edit{
+		{"internal/proxy/guard/observe.go", "return !s.observed.leads && len(s.observed.openVotes) == 0", "return len(s.observed.openVotes) == 0"},
 	}},
-	{name: "originals count whatever ours promise", test: "TestOriginalsCountBesideOursOnlyIfAllOfThesePromise", edits: []edit{
-		{"internal/proxy/guard/observe.go", "case s.shows.runID == \"\" && !g.promises(s):", "case false:"},
+	{name: "originals count whatever ours promise", test: "TestMixedGroupNeedsALeaseFromEveryGosentinel", edits: []edit{
+		{"internal/proxy/guard/observe.go", "case !s.isRedisSentinel() && !g.hasLease(s):", "case false:"},
 	}},
 	{name: "an unfinished vote ends leases for good", rule: "I-44", proxies: true, edits: []edit{
 		{"sentinel/elect_schedule.go", "case c.unconfirmed(m):", "case false:"},

@@ -1,10 +1,10 @@
-// Package guard decides when a proxy may pass writes on to the master behind it. It
-// asks the Sentinels for leases: promises not to vote for another master for a while.
-// As long as enough of them have promised, nobody can be elected, so that no write is
-// acknowledged by a master that has a successor.
+// Package guard decides when a proxy may forward writes to the master. It requests leases from the
+// Sentinels. A lease is one Sentinel's commitment not to vote on that master for a time. While enough
+// leases are valid, no leader can be elected, so the proxy never acknowledges a write that a replaced
+// master has executed.
 //
-// A Guard is a pure state machine: inputs and the time go in, actions come out. The
-// clock must not stand still while its machine is suspended.
+// A Guard is a pure state machine: it takes inputs and the time, and returns actions. The caller's
+// clock must keep running while its machine is suspended, or an expired lease would still look valid.
 package guard
 
 import (
@@ -14,41 +14,42 @@ import (
 	"gosentinel/internal/base/invariant"
 )
 
-// Route is where the master is: an address with the epoch of its configuration. The
-// zero Route is none.
+// Route is the master's address with its config epoch. The zero value means that no master is known.
 type Route struct {
 	Addr  string // host:port, as the Sentinels announce it
 	Epoch uint64
 }
 
-// Lease is what those who carry writes go by. A write is sent while Sends is set, a
-// reply to one is passed on if a clock read behind it is before Until, both only on
-// connections that were opened for Route.
+// Lease is the combined lease that the proxy's workers obey. A worker sends a write only while CanSend
+// is set, and forwards the reply only if a clock reading taken after its arrival is before Until. Both
+// apply only to connections that were opened for Route.
 //
 // Rule: P-35, P-36.
 type Lease struct {
 	Route     Route
-	Until     time.Duration // 0 = there is none
-	CanSend   bool
-	CanCommit bool   // transactions that have begun may be ended
-	Round     uint64 // of this one; see Passed
+	Until     time.Duration // 0 if too few Sentinels have granted a lease
+	CanSend   bool          // new writes may be sent
+	CanCommit bool          // open transactions may be completed
+	Round     uint64        // increases with each published Lease; see Applied
 	// Sync is on if each reply must also wait for replicas.
 	Sync Sync
 }
 
-// Input is anything that can happen to a Guard. The set is sealed.
+// Input is an event that a Guard handles. The set is sealed.
 type Input interface{ isInput() }
 
 type (
 	// Tick says that NextDeadline has passed.
 	Tick struct{}
-	// Found says that a Sentinel is connected; it may have been before.
+	// Connected says that a connection to a Sentinel was established or re-established.
 	Connected struct{ Source string }
-	// Lost says that it is not to be asked any more. What it has promised stands.
+	// Disconnected says that a Sentinel can no longer be queried. Its lease stays valid until it
+	// expires.
 	Disconnected struct{ Source string }
-	// Bell says that it would answer otherwise than before.
+	// Notified says that a Sentinel should be queried immediately, for example because it has
+	// announced that it stopped or resumed granting leases.
 	Notified struct{ Source string }
-	// Told is its answer to an Ask.
+	// LeaseReply is a gosentinel's reply to a Request.
 	LeaseReply struct {
 		Source  string
 		Serial  int64
@@ -58,23 +59,23 @@ type (
 		Sync    Sync
 		Voting  bool // its vote may still elect a leader
 	}
-	// Seen is what an original Sentinel, which promises nothing, shows after an Ask.
+	// Observation is the result of a Request to a Redis Sentinel, which grants no leases.
 	Observation struct {
 		Source          string
 		Serial          int64
 		Route           Route
 		Voters          int
 		RunID           string
-		Vote            Vote          // its last one
-		Leads           bool          // a failover that has promoted nobody yet
-		Forced          bool          // it does so by hand, and needs no votes
-		Switching       bool          // it was asked while it went from one master to another: it tells no more than that
-		FailoverTimeout time.Duration // how long a failover may take
+		Vote            Vote          // its latest vote
+		Leads           bool          // it leads a failover that has not yet promoted a replica, or that cannot be ruled out
+		Forced          bool          // that failover is manual and needs no votes
+		Switching       bool          // it switched masters between the queries, so its route and vote are unknown
+		FailoverTimeout time.Duration // its failover-timeout for this master
 	}
-	// Wanted says that somebody wants to write.
+	// WriteWanted says that a client is writing or waiting to write.
 	WriteWanted struct{}
-	// Passed says that nobody goes by a Lease of an earlier Round any more. Drained says
-	// that no write waits for its reply, nor a transaction that may be ended for its end.
+	// Applied says that no worker still uses a Lease older than Round. Drained says that no write is
+	// in flight.
 	Applied struct {
 		Round   uint64
 		Drained bool
@@ -90,22 +91,22 @@ func (Observation) isInput()  {}
 func (WriteWanted) isInput()  {}
 func (Applied) isInput()      {}
 
-// Action is anything that a Guard asks of the proxy. The set is sealed.
+// Action is a step that the proxy must perform for a Guard. The set is sealed.
 type Action interface{ isAction() }
 
 type (
-	// Ask sends SENTINEL LEASE. For 0 asks for nothing but the route.
+	// Request sends SENTINEL LEASE. With a Duration of 0 it only queries the route.
 	Request struct {
 		Source   string
 		Serial   int64
 		Duration time.Duration
 	}
-	// Release gives back what was asked for with this Serial or an earlier one.
+	// Release ends the leases that were requested with this Serial or a lower one.
 	Release struct {
 		Source string
 		Serial int64
 	}
-	// Show replaces the Lease that all go by.
+	// Publish replaces the Lease that the workers obey.
 	Publish struct{ Lease Lease }
 )
 
@@ -114,81 +115,81 @@ func (Release) isAction() {}
 func (Publish) isAction() {}
 
 const (
-	idleAfter    = 5 * time.Second // without a write, leases are not renewed
-	idlePeriod   = time.Second     // between two looks at the route meanwhile
-	drainMax     = 20 * time.Millisecond
-	reportTTL    = 10 * time.Second // for how long it counts what a Sentinel has told
-	maxEpochJump = 1 << 32          // an epoch so far ahead is not believed
+	idleAfter    = 5 * time.Second       // leases are not renewed after this long without a write
+	idlePeriod   = time.Second           // how often an idle proxy polls the route
+	drainMax     = 20 * time.Millisecond // how long CanCommit stays set during a drain
+	reportTTL    = 10 * time.Second      // how long a Sentinel's reply counts
+	maxEpochJump = 1 << 32               // an epoch further ahead than this is implausible and ignored
 )
 
 // DormantPeriod replaces idlePeriod for a proxy without clients. It must stay below reportTTL, and
-// below the time for which a Sentinel remembers that a proxy listens for its bell.
+// below the time for which a Sentinel remembers that a proxy listens for its notifications.
 const DormantPeriod = 5 * time.Second
 
-// Guard is that of one master. Make it with New; one caller at a time.
+// Guard manages the leases for one master. Create it with New. It is not safe for concurrent use.
 type Guard struct {
 	duration time.Duration
 	now      time.Duration
 	serial   int64
 	sources  []*source
 
-	writeWantedAt time.Duration // when somebody last wanted to write
+	writeWantedAt time.Duration // when a client last wanted to write
 	nextPoll      time.Duration
 	dormant       bool
 	route         Route
-	olderSince    time.Duration // since when a majority tells an older configuration than the route; 0 = none does
+	olderSince    time.Duration // since when a majority has reported an older configuration than route, or 0
 
 	sync syncMode
 
 	published Lease
-	drainEnd  time.Duration // when transactions are not ended any more; 0 = no replies are waited for
+	drainEnd  time.Duration // when CanCommit ends; non-zero for as long as writes are being drained
 	releases  []pendingRelease
 }
 
-// source is one Sentinel.
+// source is the state of one Sentinel.
 type source struct {
 	name           string
 	connected      bool
-	pending        []pendingRequest // and not answered, the oldest first
-	releasedSerial int64            // what was asked for with this serial or an earlier one is given back
-	route          Route            // its last answer
+	pending        []pendingRequest // requests without a reply, oldest first
+	releasedSerial int64            // leases requested with this serial or a lower one are released
+	route          Route            // from its latest reply
 	voters         int
 	repliedAt      time.Duration
-	// requestedAt is when the request was sent that it answered last.
+	// requestedAt is when the request for its latest reply was sent.
 	requestedAt time.Duration
-	voting      bool // see Told
+	voting      bool // see LeaseReply
 	sync        Sync
 	grant       grant
-	observed    observedState // of an original
+	observed    observedState // zero unless it is a Redis Sentinel
 }
 
 type pendingRequest struct {
 	serial     int64
 	sentAt     time.Duration
-	wantsLease bool // it asked for one
+	wantsLease bool
 }
 
-// grant is the promise of one source; the zero grant is none.
+// grant is one source's lease. The zero value means none.
 type grant struct {
 	route  Route
 	until  time.Duration
 	record string // see Sync
 }
 
-// pendingRelease is a Release that waits until nobody goes by an earlier Lease than that of
-// round. What s has promised since is counted on, and is not in it.
+// pendingRelease is a Release that waits until all workers have applied round, because an older Lease
+// may rely on the grant. Its serial is fixed when it is queued, so it does not end a lease that the
+// source has granted since.
 type pendingRelease struct {
 	round uint64
 	Release
 }
 
-// New makes the Guard of a proxy that asks for leases of this length, which began at
-// now.
+// New returns a Guard that requests leases of the given length. It starts idle.
 func New(now, length time.Duration) *Guard {
 	return &Guard{duration: length, now: now, writeWantedAt: now - idleAfter, nextPoll: now}
 }
 
-// SetLength changes how long the leases are that it asks for from now on.
+// SetLength changes the length of the leases that are requested from now on.
 func (g *Guard) SetLength(d time.Duration) { g.duration = d }
 
 // SetDormant says whether the proxy has no clients. When that ends, the next Step queries all sources.
@@ -201,7 +202,7 @@ func (g *Guard) SetDormant(dormant bool) {
 	g.dormant = dormant
 }
 
-// NextDeadline is when Tick is due.
+// NextDeadline returns when the next Tick is due.
 func (g *Guard) NextDeadline() time.Duration {
 	due := g.nextPoll
 	if g.drainEnd > g.now {
@@ -210,7 +211,7 @@ func (g *Guard) NextDeadline() time.Duration {
 	return due
 }
 
-// Step applies one input and returns what to do, in order.
+// Step applies one input and returns the actions to perform, in order.
 func (g *Guard) Step(now time.Duration, in Input) (out []Action) {
 	g.now = max(g.now, now)
 	switch in := in.(type) {
@@ -236,7 +237,7 @@ func (g *Guard) Step(now time.Duration, in Input) (out []Action) {
 		g.handleObservation(in)
 	case WriteWanted:
 		if g.isIdle() {
-			g.nextPoll = g.now // it waits for the answers
+			g.nextPoll = g.now // the client is waiting, so request leases immediately
 		}
 		g.writeWantedAt = g.now
 	case Applied:
@@ -245,6 +246,7 @@ func (g *Guard) Step(now time.Duration, in Input) (out []Action) {
 	if g.now >= g.nextPoll {
 		out = append(out, g.pollAll()...)
 	}
+	// A drain ends with the lease, because no further reply can be forwarded under it.
 	if g.drainEnd != 0 && g.leaseEnd() == 0 {
 		g.drainEnd = 0
 		g.releaseAll()
@@ -261,11 +263,12 @@ func (g *Guard) find(name string) *source {
 	return nil
 }
 
-// isIdle reports whether nobody has written for so long that leases are not renewed.
+// isIdle reports whether no client has written for so long that leases are not renewed.
 //
 // Rule: P-11.
 func (g *Guard) isIdle() bool { return g.now >= g.writeWantedAt+idleAfter }
 
+// pollAll queries every connected source and schedules the next poll.
 func (g *Guard) pollAll() (out []Action) {
 	switch {
 	case g.isIdle() && g.dormant:
@@ -275,8 +278,8 @@ func (g *Guard) pollAll() (out []Action) {
 	default:
 		g.nextPoll = g.now + g.duration/4
 	}
-	// One that is gone is remembered as long as it may be one of the voters.
-	if k := slices.IndexFunc(g.sources, func(s *source) bool { return !s.connected && !g.isFresh(s) && s.grant.until <= g.now }); k >= 0 && len(g.sources) > g.voters() {
+	// Forget at most one departed source per poll, and none while it may be one of the voters.
+	if k := slices.IndexFunc(g.sources, g.hasDeparted); k >= 0 && len(g.sources) > g.voters() {
 		g.sources = slices.Delete(g.sources, k, k+1)
 	}
 	for _, s := range g.sources {
@@ -287,9 +290,16 @@ func (g *Guard) pollAll() (out []Action) {
 	return out
 }
 
-// maxPending bounds what one source may owe: its oldest answers would come too late.
+// hasDeparted reports whether s is disconnected, and neither its reply nor its lease still counts.
+func (g *Guard) hasDeparted(s *source) bool {
+	return !s.connected && !g.isFresh(s) && s.grant.until <= g.now
+}
+
+// maxPending limits the pending requests per source. Replies to older ones would come too late to be
+// useful.
 const maxPending = 64
 
+// request records and returns a Request to s. An idle or draining proxy requests no lease.
 func (g *Guard) request(s *source) Action {
 	g.serial++
 	length := g.duration
@@ -299,40 +309,44 @@ func (g *Guard) request(s *source) Action {
 	if len(s.pending) == maxPending {
 		s.pending = s.pending[1:]
 	}
-	// What is promised counts from here, before the request has left.
+	// The lease is counted from before the request is sent, so it expires at the proxy before it
+	// expires at the Sentinel.
 	s.pending = append(s.pending, pendingRequest{g.serial, g.now, length > 0})
 	return Request{Source: s.name, Serial: g.serial, Duration: length}
 }
 
-// handleLeaseReply takes the answer of a source.
+// handleLeaseReply records a gosentinel's reply, and accepts its lease or handles its refusal.
 //
 // Rule: P-22, P-26.
 func (g *Guard) handleLeaseReply(in LeaseReply) {
-	s, ask := g.takePending(in.Source, in.Serial)
+	s, req := g.takePending(in.Source, in.Serial)
 	if s == nil {
 		return
 	}
 	s.route, s.voters, s.repliedAt, s.sync = in.Route, in.Voters, g.now, in.Sync
 	s.voting = in.Voting
-	s.observed = observedState{} // an original that was upgraded in its place is one no more
+	s.observed = observedState{} // a Redis Sentinel may have been replaced in place by gosentinel
 	g.updateRoute()
 	g.updateSync()
+	// In synchronous mode, a lease counts only if it names the replicas that must confirm writes.
+	granted := in.Granted > 0 && (!g.sync.on || in.Sync.Record != "")
 	switch {
-	case in.Serial <= s.releasedSerial:
-	case !ask.wantsLease:
+	case in.Serial <= s.releasedSerial: // a queued or sent Release ends this lease too
+	case !req.wantsLease:
 		// A proxy that has just become idle still holds its last lease, which would delay the vote.
 		if in.Voting && g.drainEnd == 0 && s.grant.until > g.now {
 			g.handleRefusal(s)
 		}
-	case in.Granted > 0 && (!g.sync.on || in.Sync.Record != ""):
-		// Clocks may differ by a fiftieth.
-		s.grant = grant{in.Route, ask.sentAt + in.Granted*98/100, in.Sync.Record}
+	case granted:
+		// Counting 98% of the lease allows clock rates to differ by 2%.
+		s.grant = grant{in.Route, req.sentAt + in.Granted*98/100, in.Sync.Record}
 	case s.grant.until > g.now:
 		g.handleRefusal(s)
 	}
 }
 
-// takePending is who has answered an Ask, and what was asked; nil if nobody expects that.
+// takePending removes the request with this serial, and all older ones, from a source's pending
+// requests. It returns the source and the request, or nil if the reply is unexpected.
 func (g *Guard) takePending(source string, serial int64) (*source, pendingRequest) {
 	s := g.find(source)
 	if s == nil {
@@ -342,21 +356,22 @@ func (g *Guard) takePending(source string, serial int64) (*source, pendingReques
 	if k < 0 {
 		return nil, pendingRequest{}
 	}
-	ask := s.pending[k]
-	s.pending, s.requestedAt = s.pending[k+1:], ask.sentAt
-	return s, ask
+	req := s.pending[k]
+	s.pending, s.requestedAt = s.pending[k+1:], req.sentAt
+	return s, req
 }
 
-// updateRoute takes over a newer configuration, told by whomever: writing needs the leases
-// of enough. An older one needs that nobody tells a newer one any more, and a majority
-// that tells it for twice the length of a lease: all Sentinels were set up anew.
+// updateRoute adopts the newest configuration that a source reports. One report suffices, because
+// writing also needs enough leases for it. An older configuration is adopted only if no source reports
+// a newer one and a majority has reported it for two lease durations. That happens after all Sentinels
+// have lost their state.
 //
 // Rule: P-12, R-19.
 func (g *Guard) updateRoute() {
 	best := Route{}
 	for _, s := range g.sources {
-		absurd := g.route.Addr != "" && s.route.Epoch > g.route.Epoch+maxEpochJump
-		if g.isFresh(s) && !absurd && (best.Addr == "" || s.route.Epoch > best.Epoch) {
+		implausible := g.route.Addr != "" && s.route.Epoch > g.route.Epoch+maxEpochJump
+		if g.isFresh(s) && !implausible && (best.Addr == "" || s.route.Epoch > best.Epoch) {
 			best = s.route
 		}
 	}
@@ -366,18 +381,18 @@ func (g *Guard) updateRoute() {
 	case g.route.Addr == "" || best.Epoch > g.route.Epoch:
 		g.route, g.olderSince = best, 0
 		return
-	case best.Epoch == g.route.Epoch && g.isRouteReported(): // two are named in one epoch: the first stays
+	case best.Epoch == g.route.Epoch && g.isRouteReported(): // of two addresses in one epoch, keep the first
 		g.olderSince = 0
 		return
 	}
-	tell := 0
+	reporters := 0
 	for _, s := range g.sources {
 		if g.isFresh(s) && s.route == best {
-			tell++
+			reporters++
 		}
 	}
 	switch {
-	case tell < g.voters()/2+1:
+	case reporters < g.voters()/2+1:
 		g.olderSince = 0
 	case g.olderSince == 0:
 		g.olderSince = g.now
@@ -386,15 +401,16 @@ func (g *Guard) updateRoute() {
 	}
 }
 
-// isRouteReported reports whether somebody names the route still. Its master may have got another address, or be monitored anew.
+// isRouteReported reports whether any source still reports the route. A route can disappear without a
+// new epoch if the master gets another address or is monitored again.
 func (g *Guard) isRouteReported() bool {
 	return slices.ContainsFunc(g.sources, func(s *source) bool { return g.isFresh(s) && s.route == g.route })
 }
 
-// isFresh reports whether s has told of the master of late.
+// isFresh reports whether s has reported the master's address within reportTTL.
 func (g *Guard) isFresh(s *source) bool { return s.route.Addr != "" && g.now < s.repliedAt+reportTTL }
 
-// voters is the largest number of voters that was told of late.
+// voters returns the highest number of voters in any fresh report.
 func (g *Guard) voters() int {
 	n := 1
 	for _, s := range g.sources {
@@ -405,7 +421,11 @@ func (g *Guard) voters() int {
 	return n
 }
 
-// isRouteDisputed reports whether two addresses have the epoch of the route.
+// leasesNeeded returns how many Sentinels can prevent an election: every majority includes one of them.
+func (g *Guard) leasesNeeded() int { return g.voters() - g.voters()/2 }
+
+// isRouteDisputed reports whether a source reports another address for the route's epoch. The proxy
+// cannot know which of the two is the master, so it must not write.
 //
 // Rule: P-12, S-7.
 func (g *Guard) isRouteDisputed() bool {
@@ -417,7 +437,7 @@ func (g *Guard) isRouteDisputed() bool {
 	return false
 }
 
-// leaseEnd is till when enough sources have promised, 0 if they have not.
+// leaseEnd returns the time until which enough sources have granted a lease, or 0 if too few have.
 //
 // Rule: P-22.
 func (g *Guard) leaseEnd() time.Duration {
@@ -426,13 +446,12 @@ func (g *Guard) leaseEnd() time.Duration {
 	}
 	var ends []time.Duration
 	for _, s := range g.sources {
-		if g.hasLease(s) && s.observed.runID == "" {
+		if g.hasLease(s) && !s.isRedisSentinel() {
 			ends = append(ends, s.grant.until)
 		}
 	}
 	ends = append(ends, g.observedLeaseEnds()...)
-	// As many as can prevent an election: whoever wins one needs the vote of one of these.
-	need := g.voters() - g.voters()/2
+	need := g.leasesNeeded()
 	if len(ends) < need {
 		return 0
 	}
@@ -440,15 +459,18 @@ func (g *Guard) leaseEnd() time.Duration {
 	return ends[len(ends)-need]
 }
 
-// handleRefusal is a source that renews nothing: it is asked for its vote, or sees the master
-// down. Its promise is given back. If the others are too few, no more is sent, and all
-// get theirs back as soon as the replies have come, at the latest when these leases end.
+// handleRefusal handles a source that no longer renews its lease, for example because a vote is
+// waiting or it sees the master down. If the other leases suffice, this one is released. Otherwise the
+// proxy drains: it sends no more writes, but keeps the lease so that it can forward the pending
+// replies. It releases all leases when those have arrived, or at the latest when the combined lease
+// ends.
 //
 // Rule: P-26.
 func (g *Guard) handleRefusal(s *source) {
 	was := s.grant
 	s.grant = grant{}
-	if g.leaseEnd() == 0 && g.published.Until > g.now && g.published.Route == g.route {
+	inUse := g.published.Until > g.now && g.published.Route == g.route
+	if g.leaseEnd() == 0 && inUse {
 		s.grant = was
 		if g.drainEnd == 0 {
 			g.drainEnd = g.now + drainMax
@@ -458,7 +480,8 @@ func (g *Guard) handleRefusal(s *source) {
 	g.release(s)
 }
 
-// release has s get its promise back when nobody counts on it any more.
+// release stops counting the lease of s, and queues a Release for when the workers have applied the
+// next Lease.
 func (g *Guard) release(s *source) {
 	s.grant, s.releasedSerial = grant{}, g.serial
 	g.releases = append(g.releases, pendingRelease{g.published.Round + 1, Release{Source: s.name, Serial: s.releasedSerial}})
@@ -472,9 +495,11 @@ func (g *Guard) releaseAll() {
 	}
 }
 
-// handleApplied sends what has waited for that.
+// handleApplied ends a completed drain, and returns the Releases that have waited for this round.
 func (g *Guard) handleApplied(in Applied) (out []Action) {
-	if in.Drained && g.drainEnd != 0 && in.Round >= g.published.Round && !g.published.CanSend {
+	// Drained is final only once every worker obeys a Lease that forbids new writes.
+	writesStopped := in.Round >= g.published.Round && !g.published.CanSend
+	if g.drainEnd != 0 && in.Drained && writesStopped {
 		g.drainEnd = 0
 		g.releaseAll()
 	}
@@ -490,14 +515,15 @@ func (g *Guard) handleApplied(in Applied) (out []Action) {
 	return out
 }
 
-// publish tells all what to go by, if that has changed.
+// publish returns a new Lease for the workers if it has changed, or if a queued Release waits for the
+// next round.
 func (g *Guard) publish() []Action {
 	next := Lease{Route: g.route, Until: g.leaseEnd(), Round: g.published.Round}
 	next.Sync = g.leaseSync(next.Until)
 	next.CanSend = next.Until > 0 && g.drainEnd == 0
 	next.CanCommit = next.CanSend || next.Until > 0 && g.now < g.drainEnd
-	waits := len(g.releases) > 0 && g.releases[len(g.releases)-1].round > g.published.Round
-	if next == g.published && !waits {
+	releaseWaits := len(g.releases) > 0 && g.releases[len(g.releases)-1].round > g.published.Round
+	if next == g.published && !releaseWaits {
 		return nil
 	}
 	invariant.That(next.Until == 0 || next.Until > g.now, "P-22", "an expired lease was published")

@@ -19,16 +19,16 @@ var (
 	new = Route{"10.0.0.2:6379", 5}
 )
 
-// proxy plays all that is around a Guard.
+// proxy simulates the environment of a Guard.
 type proxy struct {
 	t      *testing.T
 	g      *Guard
 	now    time.Duration
 	serial map[string]int64 // of the last request, by source
-	lease  Lease            // shown last
+	lease  Lease            // the latest published one
 }
 
-// newProxy is one that wants to write, and has asked so many Sentinels.
+// newProxy returns a proxy that wants to write and has sent a request to each named Sentinel.
 func newProxy(t *testing.T, sources string) *proxy {
 	p := &proxy{t: t, now: time.Hour, serial: map[string]int64{}}
 	p.g = New(p.now, length)
@@ -39,7 +39,8 @@ func newProxy(t *testing.T, sources string) *proxy {
 	return p
 }
 
-// step gives all that the Guard says to one input, but what to go by: that is kept.
+// step applies an input and returns its requests and releases as text. It stores a published Lease in
+// p.lease.
 func (p *proxy) step(in Input) string {
 	var out []string
 	for _, a := range p.g.Step(p.now, in) {
@@ -59,7 +60,7 @@ func (p *proxy) step(in Input) string {
 	return strings.Join(out, ", ")
 }
 
-// wait lets time pass.
+// wait advances the clock and delivers the ticks that become due.
 func (p *proxy) wait(d time.Duration) string {
 	var out []string
 	for end := p.now + d; ; {
@@ -73,144 +74,145 @@ func (p *proxy) wait(d time.Duration) string {
 	}
 }
 
-// told has sources answer their last request, of three voters.
-func (p *proxy) told(r Route, granted time.Duration, sources ...string) {
+// reply makes the sources reply to their latest request, reporting three voters.
+func (p *proxy) reply(r Route, granted time.Duration, sources ...string) {
 	for _, s := range sources {
 		require.Empty(p.t, p.step(LeaseReply{Source: s, Serial: p.serial[s], Route: r, Granted: granted, Voters: 3}))
 	}
 }
 
 // Rule: P-22.
-func TestItTakesAsManyAsCanPreventAnElection(t *testing.T) {
+func TestLeaseNeedsEnoughSentinelsToPreventAnElection(t *testing.T) {
 	for voters, need := range map[int]int{1: 1, 2: 1, 3: 2, 4: 2, 5: 3, 7: 4} {
 		p := newProxy(t, "a b c d e f g")
-		asked := p.now
+		requestedAt := p.now
 		for k, s := range strings.Fields("a b c d e f g")[:need] {
 			require.False(t, p.lease.CanSend, "%d of %d", k, voters)
-			p.now += ms // when the answer comes does not matter
+			p.now += ms // the time of the reply does not matter
 			p.step(LeaseReply{Source: s, Serial: p.serial[s], Route: old, Granted: length, Voters: voters})
 		}
-		require.Equal(t, Lease{Route: old, Until: asked + 245*ms, CanSend: true, CanCommit: true, Round: p.lease.Round}, p.lease, "%d", voters)
+		require.Equal(t, Lease{Route: old, Until: requestedAt + 245*ms, CanSend: true, CanCommit: true, Round: p.lease.Round}, p.lease, "%d", voters)
 	}
 	p := newProxy(t, "a b")
-	p.told(old, length, "a")
-	p.told(new, length, "b")
+	p.reply(old, length, "a")
+	p.reply(new, length, "b")
 	require.Equal(t, new, p.lease.Route)
 	require.Zero(t, p.lease.Until, "one for each of two configurations")
 }
 
 // Rule: P-11, P-22.
-func TestLeasesAreRenewedWhileSomebodyWrites(t *testing.T) {
+func TestLeasesAreRenewedWhileClientsWrite(t *testing.T) {
 	p := newProxy(t, "a b c")
-	p.told(old, length, "a", "b", "c")
+	p.reply(old, length, "a", "b", "c")
 	for range 20 {
 		until := p.lease.Until
 		require.Equal(t, "ask a 250ms, ask b 250ms, ask c 250ms", p.wait(length/4))
-		p.told(old, length, "a", "b", "c")
+		p.reply(old, length, "a", "b", "c")
 		require.Greater(t, p.lease.Until, until)
 		p.step(WriteWanted{})
 	}
 	p.step(Disconnected{"b"})
 	p.step(Disconnected{"c"})
-	require.Positive(t, p.lease.Until, "what they have promised stands")
+	require.Positive(t, p.lease.Until, "their leases stay valid")
 	p.wait(length)
-	require.Equal(t, Lease{Route: old, Round: p.lease.Round}, p.lease, "and ends")
+	require.Equal(t, Lease{Route: old, Round: p.lease.Round}, p.lease, "their leases expire")
 	p.wait(idleAfter)
 	require.Equal(t, "ask a 0s", p.wait(idlePeriod))
-	require.Equal(t, "ask a 250ms", p.step(WriteWanted{}), "at once")
+	require.Equal(t, "ask a 250ms", p.step(WriteWanted{}), "a write requests a lease immediately")
 }
 
 // Rule: P-12, R-19.
 func TestTheNewestConfigurationCounts(t *testing.T) {
 	p := newProxy(t, "a b c")
-	p.told(old, length, "a", "b", "c")
+	p.reply(old, length, "a", "b", "c")
 	require.Equal(t, "ask a 250ms", p.step(Notified{"a"}))
-	p.told(Route{"10.6.6.6:1", 2 * maxEpochJump}, length, "a")
-	require.Equal(t, old, p.lease.Route, "nobody is so far ahead")
+	p.reply(Route{"10.6.6.6:1", 2 * maxEpochJump}, length, "a")
+	require.Equal(t, old, p.lease.Route, "an implausible epoch is ignored")
 	p.step(Notified{"b"})
-	p.told(new, length, "b")
+	p.reply(new, length, "b")
 	require.Equal(t, new, p.lease.Route)
 	require.False(t, p.lease.CanSend, "one is enough to leave the old master, not to write to the new one")
 	p.step(Notified{"c"})
-	p.told(Route{"10.0.0.3:6379", new.Epoch}, length, "c")
+	p.reply(Route{"10.0.0.3:6379", new.Epoch}, length, "c")
 	p.step(Notified{"a"})
-	p.told(new, length, "a")
+	p.reply(new, length, "a")
 	require.Zero(t, p.lease.Until, "two masters of one epoch")
 	p.step(Notified{"c"})
-	p.told(new, length, "c")
+	p.reply(new, length, "c")
 	require.True(t, p.lease.CanSend)
 }
 
-// A master gets another address without a failover: its name resolves to another one, or it is monitored anew.
+// A master can get another address without a failover: its name resolves differently, or it is
+// monitored again.
 //
 // Rule: P-12.
 func TestAnAddressThatChangesInOneEpoch(t *testing.T) {
 	p := newProxy(t, "a b c")
-	p.told(old, length, "a", "b", "c")
+	p.reply(old, length, "a", "b", "c")
 	moved := Route{"10.0.0.9:6379", old.Epoch}
 	for end := p.now + 2*reportTTL + 4*length; p.now < end; {
 		p.wait(length / 4)
-		p.told(moved, length, "a", "b", "c")
+		p.reply(moved, length, "a", "b", "c")
 		p.step(WriteWanted{})
 	}
 	require.Equal(t, moved, p.lease.Route)
 	require.True(t, p.lease.CanSend)
 }
 
-// Whoever sets all Sentinels up anew begins with the first epoch.
+// Sentinels that have all lost their state restart from the first epoch.
 //
 // Rule: P-12.
 func TestAnOlderConfigurationNeedsAMajority(t *testing.T) {
 	for _, tc := range []struct {
 		lower, higher string
-		falls         bool
+		fallsBack     bool
 	}{
 		{"a b", "", true},
 		{"a b", "c", false},
 		{"a", "", false},
 	} {
 		p := newProxy(t, "a b c")
-		p.told(new, length, "a", "b", "c")
+		p.reply(new, length, "a", "b", "c")
 		begun := p.now
 		for p.now < begun+reportTTL+2*length {
 			require.Equal(t, new, p.lease.Route)
 			p.wait(length / 4)
-			p.told(old, length, strings.Fields(tc.lower)...)
-			p.told(new, length, strings.Fields(tc.higher)...)
+			p.reply(old, length, strings.Fields(tc.lower)...)
+			p.reply(new, length, strings.Fields(tc.higher)...)
 			p.step(WriteWanted{})
 		}
-		require.Equal(t, tc.falls, p.lease.Route == old, "%+v", tc)
+		require.Equal(t, tc.fallsBack, p.lease.Route == old, "%+v", tc)
 	}
 }
 
-// A source that renews nothing is asked for its vote.
+// A source refuses a renewal when a vote is waiting for its lease.
 //
 // Rule: P-26.
-func TestLeasesAreGivenBack(t *testing.T) {
+func TestRefusedLeasesAreReleased(t *testing.T) {
 	p := newProxy(t, "a b c")
-	p.told(old, length, "a", "b", "c")
+	p.reply(old, length, "a", "b", "c")
 	p.step(Applied{Round: p.lease.Round})
 	p.step(Notified{"a"})
-	p.told(old, 0, "a")
+	p.reply(old, 0, "a")
 	require.True(t, p.lease.CanSend, "the others are enough")
-	require.Empty(t, p.step(Applied{Round: p.lease.Round - 1}), "somebody may still count on it")
+	require.Empty(t, p.step(Applied{Round: p.lease.Round - 1}), "a worker may still rely on the lease")
 	require.Equal(t, "release a", p.step(Applied{Round: p.lease.Round}))
 
 	for _, how := range []string{"drained", "answered late", "not answered"} {
 		p := newProxy(t, "a b")
-		p.told(old, length, "a", "b")
+		p.reply(old, length, "a", "b")
 		p.step(Notified{"a"})
-		p.told(old, 0, "a")
+		p.reply(old, 0, "a")
 		require.False(t, p.lease.CanSend)
-		require.Positive(t, p.lease.Until, "replies on their way are passed on")
-		require.Empty(t, p.step(Applied{Round: p.lease.Round}), "there are some")
+		require.Positive(t, p.lease.Until, "pending replies are still forwarded")
+		require.Empty(t, p.step(Applied{Round: p.lease.Round}), "replies are still pending")
 		switch how {
 		case "drained":
 			p.step(Applied{Round: p.lease.Round, Drained: true})
 		case "answered late":
 			require.True(t, p.lease.CanCommit)
 			p.wait(drainMax)
-			require.False(t, p.lease.CanCommit, "transactions are not")
+			require.False(t, p.lease.CanCommit, "transactions can no longer be completed")
 			p.wait(drainMax)
 			require.Positive(t, p.lease.Until, "a write waits for its reply")
 			p.step(Applied{Round: p.lease.Round, Drained: true})
@@ -220,31 +222,31 @@ func TestLeasesAreGivenBack(t *testing.T) {
 		require.Zero(t, p.lease.Until)
 		released := "release a, release b"
 		if how == "not answered" {
-			released = "" // they have ended by themselves
+			released = "" // the leases have expired
 		}
 		require.Equal(t, released, p.step(Applied{Round: p.lease.Round, Drained: true}), how)
 	}
 }
 
-// Those who write may go by a Lease that counts on what a source has promised since: that
-// is not given back with what it had promised before, though it has refused again by then.
+// Workers may obey a Lease that relies on a source's newer grant. The Release of the older grant must
+// not end it, even if the source has refused again since.
 //
 // Rule: P-26.
-func TestNewerPromisesAreNotGivenBackWithOlderOnes(t *testing.T) {
+func TestReleaseKeepsNewerLeases(t *testing.T) {
 	p := newProxy(t, "a b c")
-	p.told(old, length, "a", "b", "c")
+	p.reply(old, length, "a", "b", "c")
 	p.step(Applied{Round: p.lease.Round})
 	p.step(Notified{"a"})
-	p.told(old, 0, "a")
+	p.reply(old, 0, "a")
 	first := p.lease.Round
 	p.now += length / 2
 	p.step(Notified{"a"})
 	p.step(Notified{"b"})
 	renewed := p.serial["a"]
-	p.told(old, length, "a", "b")
+	p.reply(old, length, "a", "b")
 	require.Equal(t, p.now+245*ms, p.lease.Until, "by a and b")
 	p.step(Notified{"a"})
-	p.told(old, 0, "a")
+	p.reply(old, 0, "a")
 	for _, tc := range []struct {
 		passed uint64
 		ends   bool
@@ -255,30 +257,30 @@ func TestNewerPromisesAreNotGivenBackWithOlderOnes(t *testing.T) {
 	}
 }
 
-// An answer to what has been given back since promises nothing any more.
+// A late reply to a request that was already released grants no lease.
 //
 // Rule: P-26.
-func TestLateAnswersPromiseNothing(t *testing.T) {
+func TestLateRepliesGrantNoLease(t *testing.T) {
 	p := newProxy(t, "a b")
-	p.told(old, length, "a", "b")
+	p.reply(old, length, "a", "b")
 	p.step(Notified{"b"})
 	late := p.serial["b"]
 	p.step(Notified{"a"})
-	p.told(old, 0, "a")
+	p.reply(old, 0, "a")
 	p.step(Applied{Round: p.lease.Round, Drained: true})
 	p.step(LeaseReply{Source: "b", Serial: late, Route: old, Granted: length, Voters: 3})
 	require.Zero(t, p.lease.Until)
 	p.step(Connected{"b"})
 	p.step(LeaseReply{Source: "b", Serial: late, Route: old, Granted: length, Voters: 3})
-	p.step(LeaseReply{Source: "nobody", Serial: late, Route: old, Granted: length, Voters: 3})
-	require.Zero(t, p.lease.Until, "it came on a connection that is gone")
+	p.step(LeaseReply{Source: "unknown", Serial: late, Route: old, Granted: length, Voters: 3})
+	require.Zero(t, p.lease.Until, "the reply belongs to a closed connection")
 }
 
 // Rule: P-26.
 func TestIdleProxyReleasesItsLastLeaseForAVote(t *testing.T) {
 	p := newProxy(t, "a b c")
 	p.wait(idleAfter - ms)
-	p.told(old, length, "a", "b", "c")
+	p.reply(old, length, "a", "b", "c")
 	p.wait(2 * ms)
 	require.Equal(t, "ask a 0s", p.step(Notified{"a"}))
 	p.step(LeaseReply{Source: "a", Serial: p.serial["a"], Route: old, Voters: 3, Voting: true})

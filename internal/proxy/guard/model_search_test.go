@@ -1,33 +1,33 @@
 package guard_test
 
-// machine is what explore searches.
+// machine is a state machine for explore.
 type machine[S comparable, A any] struct {
-	// next gives the steps out of a state, and where they lead.
+	// next enumerates the steps from a state, with the resulting states.
 	next func(S, func(A, S))
-	// kind is the same for states of which each can do what the others can do, under other
-	// names perhaps. One of them is looked at.
-	kind func(S) S
+	// canonical returns the same value for states with equivalent behavior. Only one of them is
+	// explored.
+	canonical func(S) S
 }
 
-// path is a way through a machine.
+// path is a sequence of steps through a machine.
 type path[S comparable, A any] struct {
-	steps []A // nil: there is none
+	steps []A // nil if no path exists
 	end   S
-	seen  int // kinds of states that were seen on the search
+	seen  int // the number of canonical states visited
 }
 
-// explore looks at all that can be reached from start, breadth first, until a step is one
-// that wanted accepts, and gives a shortest way to it.
+// explore searches breadth-first from start, and returns a shortest path that ends with a step that
+// wanted accepts.
 func (m machine[S, A]) explore(start S, wanted func(A) bool) path[S, A] {
-	before := map[S]S{m.kind(start): start} // by kind: the state from which the first of it was reached
+	before := map[S]S{m.canonical(start): start} // the predecessor of each canonical state
 	for layer := []S{start}; len(layer) > 0; {
 		var after []S
 		for _, s := range layer {
 			found := false
 			m.next(s, func(a A, to S) {
 				found = found || wanted(a)
-				if kind := m.kind(to); !has(before, kind) {
-					before[kind] = s
+				if canonical := m.canonical(to); !has(before, canonical) {
+					before[canonical] = s
 					after = append(after, to)
 				}
 			})
@@ -45,11 +45,11 @@ func has[K comparable, V any](m map[K]V, k K) bool {
 	return ok
 }
 
-// retrace finds the steps that led to last, and the one out of it that is wanted.
+// retrace reconstructs the steps to last, followed by the wanted step.
 func (m machine[S, A]) retrace(start, last S, before map[S]S, wanted func(A) bool) path[S, A] {
 	way := []S{last} // backwards
 	for s := last; s != start; {
-		s = before[m.kind(s)]
+		s = before[m.canonical(s)]
 		way = append(way, s)
 	}
 	p := path[S, A]{seen: len(before)}

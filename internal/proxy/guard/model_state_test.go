@@ -5,8 +5,8 @@ const (
 	above  = 2 // epochs above the first
 )
 
-// world is a state of the model. Epochs are counted from 0, the first, and Sentinels from 1:
-// 0 is nobody.
+// world is a state of the model. Epochs are numbered from 0. Sentinels are numbered from 1, and 0
+// means none.
 type world struct {
 	voters    [voters]voter
 	route     uint8 // the epoch whose master the proxy writes to
@@ -14,34 +14,34 @@ type world struct {
 	wroteTo   uint8       // the epoch whose master has the write
 	promoted  [above]bool // by the votes of that epoch
 	announced [above]bool // there is a configuration of that epoch
-	crashes   uint8       // so many have been
+	crashes   uint8       // crashes so far
 }
 
-// voter is a Sentinel, and what is between it and the proxy.
+// voter is a Sentinel and the messages in flight between it and the proxy.
 type voter struct {
 	config uint8        // the epoch of its configuration
-	votes  [above]uint8 // for whom, by epoch
+	votes  [above]uint8 // the candidate, by epoch
 	saved  uint8        // votes of epochs up to this one are on disk
-	leads  bool         // the attempt that its last vote began goes on
-	held   uint8        // ticks until the last lease that it has granted is over
+	leads  bool         // the attempt that its latest vote started is in progress
+	held   uint8        // ticks until its latest lease expires
 
-	answer uint8 // on its way to the proxy: a lease on the configuration of this epoch + 1; 0 = none
-	left   uint8 // ticks that the proxy may count on it
-	counts uint8 // ticks that the proxy counts on the one that it has
-	back   bool  // a RELEASE is on its way
+	answer uint8 // a grant in flight to the proxy, as its config epoch + 1; 0 = none
+	left   uint8 // ticks for which the proxy may count that grant
+	counts uint8 // ticks for which the proxy counts the lease that it holds
+	back   bool  // a RELEASE is in flight
 }
 
-// write is what has become of the write that is looked at. One that was executed before any
-// later promotion may be passed on by whomever, and is not followed further.
+// write is the state of the tracked write. One that was executed before any later promotion is safe to
+// acknowledge, and is not tracked further.
 type write uint8
 
 const (
 	noWrite write = iota
 	sent
-	executedLate // by a master that had a successor
+	executedLate // by a master that had been replaced
 )
 
-// voted is the last epoch in which v has voted.
+// voted returns the latest epoch in which v has voted.
 func (v *voter) voted() uint8 {
 	e := uint8(above)
 	for e > 0 && v.votes[e-1] == 0 {
@@ -50,7 +50,7 @@ func (v *voter) voted() uint8 {
 	return e
 }
 
-// state is a world in a few bytes: one number for each Sentinel, and one for the rest.
+// state is a packed world: one word for each Sentinel, and one for the rest.
 type state [voters + 1]uint32
 
 func (w *world) pack() (s state) {
@@ -94,9 +94,9 @@ func bit(b bool) uint32 {
 	return 0
 }
 
-// kind is the same for all states that differ only in the numbers of Sentinels,
-// which matter to nobody, and in votes that can help nobody any more.
-func kind(s state) state {
+// canonical returns the same value for all states that differ only in the numbering of the Sentinels,
+// or in votes that can no longer elect a candidate.
+func canonical(s state) state {
 	w := s.unpack()
 	w.forget()
 	s = w.pack()
@@ -122,12 +122,12 @@ func (s state) before(other state) bool {
 	return false
 }
 
-// orders are the others in which three Sentinels can be numbered.
+// orders are the permutations of three Sentinels, except the identity.
 var orders = [...][voters]uint8{{0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}}
 
-const votesBits = 2 * above // of a packed voter, the lowest
+const votesBits = 2 * above // the lowest bits of a packed voter
 
-// renamed has what becomes of packed votes, by order.
+// renamed maps packed votes to their renumbered form, for each permutation.
 var renamed = func() (t [len(orders)][1 << votesBits]uint32) {
 	for k, order := range orders {
 		for votes := range t[k] {
@@ -141,9 +141,9 @@ var renamed = func() (t [len(orders)][1 << votesBits]uint32) {
 	return t
 }()
 
-// forget drops for whom the votes were that can help nobody any more, as he leads no attempt
-// in their epoch and will begin none. That there was a vote is all that counts then, and
-// only the last one on disk and those after it.
+// forget erases the candidate of each vote that can no longer elect it, because it leads no attempt in
+// that epoch and will start none. Only the existence of such a vote matters, and only for the latest
+// saved vote and later ones.
 func (w *world) forget() {
 	was := w.voters
 	for i := range w.voters {

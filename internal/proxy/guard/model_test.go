@@ -15,10 +15,10 @@ var full = flag.Bool("full", false, "search the whole model, with two crashes an
 
 // search looks for a step of the model.
 func (m *model) search(from state, wanted func(step) bool) path[state, step] {
-	return machine[state, step]{m.next, kind}.explore(from, wanted)
+	return machine[state, step]{m.next, canonical}.explore(from, wanted)
 }
 
-func isLate(s step) bool { return s.event == passesOnLate }
+func isLate(s step) bool { return s.event == forwardsLateReply }
 
 func (p path[S, A]) String() string {
 	var b strings.Builder
@@ -28,9 +28,9 @@ func (p path[S, A]) String() string {
 	return b.String()
 }
 
-// No write is passed on as done that was executed after a promotion by the votes of a later
-// epoch: not in any order of all that may happen. That would hold where nobody writes, too:
-// there is a way on which writes pass, before a failover and after it.
+// In no order of events is a write acknowledged that was executed after a promotion in a later epoch.
+// That would also hold if no write ever succeeded, so the test also finds a path with writes before
+// and after a failover.
 //
 // Rule: P-141, I-40.
 func TestNoOrderOfEventsLosesAWrite(t *testing.T) {
@@ -45,7 +45,7 @@ func TestNoOrderOfEventsLosesAWrite(t *testing.T) {
 
 	m.crashes = 0
 	good := path[state, step]{}
-	for _, next := range []step{{event: passesOn}, {event: promotes, epoch: 1}, {event: passesOn, epoch: 1}} {
+	for _, next := range []step{{event: forwardsReply}, {event: promotes, epoch: 1}, {event: forwardsReply, epoch: 1}} {
 		p := m.search(good.end, func(s step) bool { return s.event == next.event && s.epoch == next.epoch })
 		require.NotEmpty(t, p.steps, "%v", next)
 		good.steps, good.end = append(good.steps, p.steps...), p.end
@@ -53,7 +53,7 @@ func TestNoOrderOfEventsLosesAWrite(t *testing.T) {
 	t.Logf("a failover in order:%v", good)
 }
 
-// Each rule of the argument is needed, and two others are not.
+// Each rule of the safety argument is necessary, and two other rules are not.
 //
 // Rule: P-141, P-20 to P-26, P-35, I-40.
 func TestTheModelFindsDefects(t *testing.T) {
@@ -67,17 +67,18 @@ func TestTheModelFindsDefects(t *testing.T) {
 		{"granted after the vote", grantedAfterVote, 0, true},
 		{"votes do not wait", votesDoNotWait, 0, true},
 		{"the own vote does not", ownVoteDoesNotWait, 0, true},
-		{"counted from the answer", countedFromAnswer, 0, true},
+		{"counted from the reply", countedFromReply, 0, true},
 		{"replies unchecked", repliesUnchecked, 0, true},
 		{"one lease too few", oneLeaseTooFew, 0, true},
 		{"any configuration counts", anyConfiguration, 0, true},
-		{"given back and still counted", givenBackAndCounted, 0, true},
+		{"released and still counted", releasedAndCounted, 0, true},
 		{"a late RELEASE ends what was renewed", releaseEndsNewer, 0, true},
-		{"the leases of a former life are forgotten", formerLifeForgotten, 1, true},
+		{"leases from before a restart are forgotten", leasesForgotten, 1, true},
 		{"votes are forgotten", votesForgotten, 1, true},
-		{"votes are told before they are on disk", votesToldUnwritten, 1, true},
-		// P-35 is enough without P-36. And who has promised something for an older configuration
-		// votes for nobody either: it is the connection that must not be an older one's.
+		{"votes are reported before they are on disk", unsavedVotesReported, 1, true},
+		// Checking replies (P-35) suffices without checking sends (P-36). A lease for an older
+		// configuration also prevents a vote, so only the connection must belong to the current
+		// configuration.
 		{"writes are sent without a lease", sentWithoutLease, 0, false},
 		{"leases on an older configuration count for a newer one", olderLeasesCount, 0, false},
 	} {
@@ -90,10 +91,10 @@ func TestTheModelFindsDefects(t *testing.T) {
 	}
 }
 
-// A search that takes every state for a kind of its own finds the same.
-func TestStatesOfAKindDoTheSame(t *testing.T) {
+// A search without the symmetry reduction gives the same result.
+func TestSymmetryReductionKeepsResults(t *testing.T) {
 	tier.Slow(t)
-	for _, without := range []defect{nothing, anyConfiguration, votesForgotten, votesToldUnwritten} {
+	for _, without := range []defect{noDefect, anyConfiguration, votesForgotten, unsavedVotesReported} {
 		m := &model{epochs: 1, crashes: 1, lease: 1, without: without}
 		all := machine[state, step]{m.next, func(s state) state { return s }}.explore(state{}, isLate)
 		some := m.search(state{}, isLate)

@@ -9,59 +9,59 @@ import (
 	"gosentinel/internal/wire/resp"
 )
 
-// shows has an original answer its last request.
-func (p *proxy) shows(source string, r Route, v Vote, leads bool) {
+// observe makes a Redis Sentinel reply to its latest request.
+func (p *proxy) observe(source string, r Route, v Vote, leads bool) {
 	require.Empty(p.t, p.step(Observation{Source: source, Serial: p.serial[source], Route: r, Voters: 3, RunID: "id-" + source, Vote: v, Leads: leads, FailoverTimeout: 3 * time.Minute}))
 }
 
-// again asks all, and has them answer.
-func (p *proxy) again(answer func()) {
+// nextPoll advances to the next poll and calls answer to deliver the replies.
+func (p *proxy) nextPoll(answer func()) {
 	p.wait(length / 4)
 	answer()
 	p.step(WriteWanted{})
 }
 
 // Rule: P-31, P-32, P-33, P-34, I-42.
-func TestOriginalsCountWhileTheyShowNoFailover(t *testing.T) {
+func TestRedisSentinelsCountWhileTheyShowNoFailover(t *testing.T) {
 	p := newProxy(t, "a b c")
-	asked, past := p.now, Vote{4, "id-a"}
-	p.shows("a", old, past, false)
+	requestedAt, past := p.now, Vote{4, "id-a"}
+	p.observe("a", old, past, false)
 	require.Zero(t, p.lease.Until)
 	p.now += ms
-	p.shows("b", old, past, false)
-	require.Equal(t, asked+98*ms, p.lease.Until)
+	p.observe("b", old, past, false)
+	require.Equal(t, requestedAt+98*ms, p.lease.Until)
 
 	for _, v := range []Vote{{5, "id-b"}, {6, "id-c"}} { // the second hides the first
-		p.again(func() { p.shows("c", old, v, false) })
+		p.nextPoll(func() { p.observe("c", old, v, false) })
 	}
 	quiet := func(sources ...string) {
 		for _, s := range sources {
-			p.shows(s, old, past, false)
+			p.observe(s, old, past, false)
 		}
 	}
-	p.again(func() { quiet("a") })
-	require.False(t, p.lease.CanSend, "b and c may lead something")
-	p.again(func() {
+	p.nextPoll(func() { quiet("a") })
+	require.False(t, p.lease.CanSend, "b and c may lead a failover")
+	p.nextPoll(func() {
 		quiet("a")
-		p.shows("c", old, Vote{6, "id-c"}, false)
+		p.observe("c", old, Vote{6, "id-c"}, false)
 	})
-	require.False(t, p.lease.CanSend, "c does not, as it says")
-	p.again(func() { quiet("a", "b") })
-	p.again(func() { quiet("a", "b") })
-	require.True(t, p.lease.CanSend, "nor does b")
-	p.again(func() {
+	require.False(t, p.lease.CanSend, "c leads no failover, but b may")
+	p.nextPoll(func() { quiet("a", "b") })
+	p.nextPoll(func() { quiet("a", "b") })
+	require.True(t, p.lease.CanSend, "b leads no failover either")
+	p.nextPoll(func() {
 		quiet("a", "b")
-		p.shows("c", old, Vote{6, "id-c"}, true)
+		p.observe("c", old, Vote{6, "id-c"}, true)
 	})
-	require.False(t, p.lease.CanSend, "by hand")
-	p.again(func() {
+	require.False(t, p.lease.CanSend, "c leads a manual failover")
+	p.nextPoll(func() {
 		quiet("a", "b")
 		require.Empty(t, p.step(Observation{Source: "c", Serial: p.serial["c"], RunID: "id-c", Leads: true, Switching: true}))
 	})
-	require.False(t, p.lease.CanSend, "by hand, and c has just moved on")
-	p.again(func() {
+	require.False(t, p.lease.CanSend, "c is switching masters")
+	p.nextPoll(func() {
 		for _, s := range []string{"a", "b", "c"} {
-			p.shows(s, Route{new.Addr, 6}, Vote{6, "id-c"}, false)
+			p.observe(s, Route{new.Addr, 6}, Vote{6, "id-c"}, false)
 		}
 	})
 	require.True(t, p.lease.CanSend)
@@ -69,74 +69,76 @@ func TestOriginalsCountWhileTheyShowNoFailover(t *testing.T) {
 }
 
 // Rule: P-30, P-31.
-func TestOriginalsCountBesideOursOnlyIfAllOfThesePromise(t *testing.T) {
+func TestMixedGroupNeedsALeaseFromEveryGosentinel(t *testing.T) {
 	p := newProxy(t, "a b c")
-	p.told(old, length, "a")
-	p.shows("b", old, Vote{}, false)
-	require.False(t, p.lease.CanSend, "c may be one of ours")
-	p.shows("c", old, Vote{}, false)
+	p.reply(old, length, "a")
+	p.observe("b", old, Vote{}, false)
+	require.False(t, p.lease.CanSend, "c may be a gosentinel")
+	p.observe("c", old, Vote{}, false)
 	require.True(t, p.lease.CanSend)
 	p.step(Disconnected{"a"})
 	for range 10 {
-		p.again(func() {
-			p.shows("b", old, Vote{}, false)
-			p.shows("c", old, Vote{}, false)
+		p.nextPoll(func() {
+			p.observe("b", old, Vote{}, false)
+			p.observe("c", old, Vote{}, false)
 		})
 	}
-	require.False(t, p.lease.CanSend, "a may lead, and promote at once")
+	require.False(t, p.lease.CanSend, "a may be elected and promote immediately")
 }
 
 // Rule: P-31.
-func TestAnOriginalThatIsUpgradedIsOurs(t *testing.T) {
+func TestUpgradedRedisSentinelCountsAsGosentinel(t *testing.T) {
 	p := newProxy(t, "a b c")
-	originals := func() {
-		p.shows("a", old, Vote{}, false)
-		p.shows("b", old, Vote{}, false)
+	observeUpstream := func() {
+		p.observe("a", old, Vote{}, false)
+		p.observe("b", old, Vote{}, false)
 	}
-	originals()
-	p.shows("c", old, Vote{}, false)
-	p.again(originals)
+	observeUpstream()
+	p.observe("c", old, Vote{}, false)
+	p.nextPoll(observeUpstream)
 	require.True(t, p.lease.CanSend)
 	for range 10 {
-		p.again(func() {
-			originals()
-			p.told(old, 0, "c")
+		p.nextPoll(func() {
+			observeUpstream()
+			p.reply(old, 0, "c")
 		})
 	}
-	require.False(t, p.lease.CanSend, "it may lead, and promote at once")
-	p.again(func() {
-		originals()
-		p.told(old, length, "c")
+	require.False(t, p.lease.CanSend, "it may be elected and promote immediately")
+	p.nextPoll(func() {
+		observeUpstream()
+		p.reply(old, length, "c")
 	})
 	require.True(t, p.lease.CanSend)
 }
 
 // Rule: P-34.
-func TestNoPromiseKeepsAnOriginalFromAFailoverByHand(t *testing.T) {
+func TestManualRedisSentinelFailoverStopsWrites(t *testing.T) {
 	p := newProxy(t, "a b c")
-	ours := func() { p.told(old, length, "a", "b") }
-	ours()
-	p.shows("c", old, Vote{}, false)
+	grantLeases := func() { p.reply(old, length, "a", "b") }
+	grantLeases()
+	p.observe("c", old, Vote{}, false)
 	require.True(t, p.lease.CanSend)
-	p.again(func() {
-		ours()
-		p.shows("c", old, Vote{5, "id-c"}, true)
+	p.nextPoll(func() {
+		grantLeases()
+		p.observe("c", old, Vote{5, "id-c"}, true)
 	})
-	require.True(t, p.lease.CanSend, "it needs the vote of one that has promised something")
-	p.again(func() {
-		ours()
+	require.True(t, p.lease.CanSend, "c needs the vote of a Sentinel that has granted a lease")
+	p.nextPoll(func() {
+		grantLeases()
 		p.step(Observation{Source: "c", Serial: p.serial["c"], Route: old, Voters: 3, RunID: "id-c", Vote: Vote{5, "id-c"}, Leads: true, Forced: true})
 	})
 	require.False(t, p.lease.CanSend)
-	p.again(func() {
-		ours()
-		p.shows("c", old, Vote{5, "id-c"}, false)
+	p.nextPoll(func() {
+		grantLeases()
+		p.observe("c", old, Vote{5, "id-c"}, false)
 	})
-	require.True(t, p.lease.CanSend, "it has given up")
+	require.True(t, p.lease.CanSend, "c has aborted the failover")
 }
 
-// Rule: P-11: what a running 7.0.15 answers.
-func TestWhatAnOriginalShows(t *testing.T) {
+// The replies are those of a running Redis 7.0.15.
+//
+// Rule: P-31.
+func TestParseObservation(t *testing.T) {
 	text := func(words ...string) resp.Value {
 		v := resp.Value{Kind: resp.Array}
 		for _, w := range words {
@@ -153,7 +155,7 @@ func TestWhatAnOriginalShows(t *testing.T) {
 	here, there := text("10.0.0.1", "6379"), text("10.0.0.2", "6379")
 	in, own := ParseObservation("a", 7, "id", "", []resp.Value{here, row("master"), vote("*", 0), here})
 	require.Equal(t, "10.0.0.1:6379", own)
-	require.True(t, in.Leads, "it was asked about another address: its vote is not known")
+	require.True(t, in.Leads, "the query named another address, so the vote is unknown")
 	require.Equal(t, old, in.Route)
 
 	in, _ = ParseObservation("a", 7, "id", own, []resp.Value{here, row("master"), vote("x", 4), here})
@@ -164,7 +166,7 @@ func TestWhatAnOriginalShows(t *testing.T) {
 	in, _ = ParseObservation("a", 7, "id", own, []resp.Value{here, row("master,failover_in_progress,force_failover"), vote("x", 4), here})
 	require.True(t, in.Forced)
 	in, _ = ParseObservation("a", 7, "id", own, []resp.Value{there, row("master,failover_in_progress"), vote("x", 4), there})
-	require.False(t, in.Leads, "it has promoted somebody, and names that one")
+	require.False(t, in.Leads, "it has promoted a replica and reports that address")
 	require.Equal(t, "10.0.0.2:6379", in.Route.Addr)
 	for _, torn := range [][]resp.Value{
 		{here, row("master"), vote("x", 4), there},

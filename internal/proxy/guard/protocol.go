@@ -10,7 +10,7 @@ import (
 	"gosentinel/replication"
 )
 
-// LeaseCommand are the request of an Ask for a lease, or without a length, of a Release.
+// LeaseCommand returns the SENTINEL LEASE command for a Request or, if release is set, for a Release.
 //
 // Rule: P-20.
 func LeaseCommand(holder string, serial int64, length time.Duration, release bool, master string) []string {
@@ -21,7 +21,8 @@ func LeaseCommand(holder string, serial int64, length time.Duration, release boo
 	return []string{"SENTINEL", "LEASE", holder, strconv.FormatInt(serial, 10), what, master}
 }
 
-// ParseLeaseReply reads what a Sentinel answers to the Words of an Ask.
+// ParseLeaseReply parses the reply to the LeaseCommand of a Request. A malformed reply gives no route
+// and no lease.
 func ParseLeaseReply(source string, serial int64, v resp.Value) LeaseReply {
 	in := LeaseReply{Source: source, Serial: serial}
 	if len(v.Elems) == 1 && len(v.Elems[0].Elems) >= 7 {
@@ -36,17 +37,19 @@ func ParseLeaseReply(source string, serial int64, v resp.Value) LeaseReply {
 	return in
 }
 
-// unusedRunID is a run id that no Sentinel has. With epoch 0 it is voted for by nobody.
+// unusedRunID is a run ID that no Sentinel has. A vote request for it in epoch 0 returns the latest
+// vote and casts none.
 const unusedRunID = "ffffffffffffffffffffffffffffffffffffffff"
 
-// ObserveCommands are what an original is asked in the place of a lease, one behind the other. at is
-// where it had the master when it last told.
+// ObserveCommands returns the commands that a Redis Sentinel gets instead of SENTINEL LEASE, in order.
+// at is the address at which it last monitored the master. The master's address is queried first and
+// last, to detect a switch in between.
 //
-// Rule: P-11.
+// Rule: P-31.
 func ObserveCommands(master, at string) [][]string {
 	host, port, ok := replication.Split(at)
 	if !ok {
-		host, port = "0.0.0.0", "1" // it tells where the master is, and no vote yet
+		host, port = "0.0.0.0", "1" // the replies then give the master's address, but no vote yet
 	}
 	return [][]string{
 		{"SENTINEL", "GET-MASTER-ADDR-BY-NAME", master},
@@ -56,30 +59,32 @@ func ObserveCommands(master, at string) [][]string {
 	}
 }
 
-// ParseObservation reads the answers to Looks, and where the original has the master. While a
-// failover is on, that is another address than the one which it names: clients are told of
-// the promoted replica first.
+// ParseObservation parses the replies to ObserveCommands. It also returns the address at which the
+// Redis Sentinel monitors the master. During a failover that can differ from the route, because
+// clients get the promoted replica's address first. Unusable replies set Leads, because they rule out
+// no failover.
 //
-// Rule: P-11.
-func ParseObservation(source string, serial int64, runID, at string, answers []resp.Value) (in Observation, own string) {
+// Rule: P-31.
+func ParseObservation(source string, serial int64, runID, at string, replies []resp.Value) (in Observation, monitored string) {
 	in = Observation{Source: source, Serial: serial, RunID: runID, Leads: true}
-	before, row, vote, after := answers[0].Elems, reply.FieldsOf(answers[1]), answers[2].Elems, answers[3].Elems
+	before, row, vote, after := replies[0].Elems, reply.FieldsOf(replies[1]), replies[2].Elems, replies[3].Elems
 	if len(before) != 2 || len(after) != 2 || len(vote) != 3 || row["ip"] == "" {
 		return in, at
 	}
 	if in.Switching = before[0].Str != after[0].Str || before[1].Str != after[1].Str; in.Switching {
 		return in, at
 	}
-	own = join(row["ip"], row["port"])
+	monitored = join(row["ip"], row["port"])
 	epoch, _ := strconv.ParseUint(row["config-epoch"], 10, 64)
 	others, _ := strconv.Atoi(row["num-other-sentinels"])
 	limit, _ := strconv.Atoi(row["failover-timeout"])
 	in.Route, in.Voters, in.FailoverTimeout = Route{Addr: join(before[0].Str, before[1].Str), Epoch: epoch}, others+1, time.Duration(limit)*time.Millisecond
 	in.Vote = Vote{Epoch: uint64(vote[2].Int), Candidate: vote[1].Str}
-	// Who does not know the address that it was asked about tells of no vote either.
-	failing := strings.Contains(row["flags"], "failover_in_progress") && own == in.Route.Addr
-	in.Leads, in.Forced = own != at || failing, failing && strings.Contains(row["flags"], "force_failover")
-	return in, own
+	// A Sentinel reports no vote for an address that it does not monitor, so in that case too it may
+	// be part of a failover.
+	inFailover := strings.Contains(row["flags"], "failover_in_progress") && monitored == in.Route.Addr
+	in.Leads, in.Forced = monitored != at || inFailover, inFailover && strings.Contains(row["flags"], "force_failover")
+	return in, monitored
 }
 
 func join(host, port string) string {

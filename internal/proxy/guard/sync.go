@@ -29,22 +29,24 @@ type syncMode struct {
 // Rule: SY-17.
 func (g *Guard) SyncOffAt() time.Duration { return g.sync.offAt }
 
+// noteSyncOff advances SyncOffAt. It uses the times of the requests, because the mode may have been
+// turned on since a reply was made.
 func (g *Guard) noteSyncOff() {
-	var asked []time.Duration
+	var requestTimes []time.Duration
 	for _, s := range g.sources {
 		if g.isFresh(s) && !s.sync.On && !s.voting { // its vote may be turning the mode on
-			asked = append(asked, s.requestedAt)
+			requestTimes = append(requestTimes, s.requestedAt)
 		}
 	}
-	need := g.voters() - g.voters()/2
-	if len(asked) >= need {
-		slices.Sort(asked)
-		g.sync.offAt = max(g.sync.offAt, asked[len(asked)-need])
+	need := g.leasesNeeded()
+	if len(requestTimes) >= need {
+		slices.Sort(requestTimes)
+		g.sync.offAt = max(g.sync.offAt, requestTimes[len(requestTimes)-need])
 	}
 }
 
 // updateSync turns the mode on as soon as one Sentinel reports it. It ends only when enough
-// Sentinels for a lease say so, because a proxy that hears nothing must not fall back.
+// Sentinels for a lease say so, because a proxy without replies must not fall back.
 //
 // Rule: SY-7.
 func (g *Guard) updateSync() {
@@ -66,23 +68,24 @@ func (g *Guard) updateSync() {
 			on++
 		}
 	}
-	// A record is turned off only in a later epoch.
-	if on > 0 || m.record == "" && off >= g.voters()-g.voters()/2 {
+	// A record is turned off only in a later epoch, so Sentinels that omit this route's record have lost it.
+	confirmedOff := m.record == "" && off >= g.leasesNeeded()
+	if on > 0 || confirmedOff {
 		m.on = on > 0
 	}
 }
 
-// leaseSync is the mode of a lease that lasts until a time. A lease from before the mode was
+// leaseSync returns the mode of a lease with the given end. A lease from before the mode was
 // turned on stays asynchronous, so that the writes in flight get their replies.
 func (g *Guard) leaseSync(until time.Duration) Sync {
 	if !g.sync.on || until > 0 && g.sync.record == "" {
 		return Sync{}
 	}
-	shown := Sync{On: true, Record: g.sync.record}
+	mode := Sync{On: true, Record: g.sync.record}
 	for _, s := range g.sources {
-		if until == 0 && shown.Reason == "" && g.isFresh(s) && s.route == g.route {
-			shown.Reason = s.sync.Reason
+		if until == 0 && mode.Reason == "" && g.isFresh(s) && s.route == g.route {
+			mode.Reason = s.sync.Reason
 		}
 	}
-	return shown
+	return mode
 }

@@ -43,7 +43,7 @@ type sentinel struct {
 	// An original promises nothing: it is looked at.
 	original bool
 	own      string       // where it had the master when it last told
-	looks    []resp.Value // its answers to guard.Looks so far
+	looks    []resp.Value // its replies to guard.ObserveCommands so far
 	listed   time.Time    // when another last told of it
 	servers  serverReport
 	problems problems
@@ -57,7 +57,7 @@ func (s *sentinel) hasPending(what question) bool {
 	return slices.ContainsFunc(s.asked, func(a asked) bool { return a.what == what })
 }
 
-// asked is one question; its serial is that of the guard.Ask that it comes of.
+// asked is one question; its serial is that of the guard.Request that it comes of.
 type asked struct {
 	what   question
 	serial int64
@@ -167,7 +167,7 @@ func send(ctx context.Context, to chan<- heard, h heard) bool {
 	}
 }
 
-// ask sends a request that comes of no guard.Ask.
+// ask sends a request that comes of no guard.Request.
 func (s *sentinel) ask(what question, args ...string) { s.askAs(asked{what: what}, args...) }
 
 // askAs queues a request, whose answer is known by what.

@@ -56,7 +56,7 @@ type source struct {
 	c        *conn
 	up       bool
 	own      string        // where an original has the master
-	looks    []resp.Value  // its answers to guard.Looks so far
+	looks    []resp.Value  // its replies to guard.ObserveCommands so far
 	heardAt  time.Duration // when anything last came from there
 	voters   int           // how many voters it last reported
 	votersAt time.Duration
