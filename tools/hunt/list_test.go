@@ -33,10 +33,10 @@ var defects = []defect{
 	case ask.Epoch <= b.Epoch:`},
 	}},
 	{name: "reply early", rule: "I-2|I-10", edits: []edit{
-		{"sentinel/detect_odown.go", "c.emit(Respond{ID: v.id, Value: opinion(c.seesDown(m), vote,", "c.emitNow(Respond{ID: v.id, Value: opinion(c.seesDown(m), vote,"},
+		{"sentinel/elect_gate.go", "c.emit(Respond{ID: v.id, Value: opinion(c.seesDown(m), vote,", "c.emitNow(Respond{ID: v.id, Value: opinion(c.seesDown(m), vote,"},
 	}},
 	{name: "forget leader epoch", rule: "I-2|I-4", edits: []edit{
-		{"sentinel/masters.go", "quorum.Restore(c.now.Mono, quorum.Epoch(f.LeaderEpoch), f.LeaderEpoch > f.ConfigEpoch)", "quorum.Restore(c.now.Mono, quorum.Epoch(f.ConfigEpoch), false)"},
+		{"sentinel/elect_epoch.go", "quorum.Restore(c.now.Mono, quorum.Epoch(f.LeaderEpoch), f.LeaderEpoch > f.ConfigEpoch)", "quorum.Restore(c.now.Mono, quorum.Epoch(f.ConfigEpoch), false)"},
 	}},
 	{name: "REMOVE and MONITOR forget the leader epoch", transcript: "remove-monitor-votes.txt", shows: `BROKEN .* I-2: .*`, edits: []edit{
 		{"sentinel/masters.go", "quorum.Restore(c.now.Mono, c.epoch, false)", "quorum.Restore(c.now.Mono, 0, false)"},
@@ -188,7 +188,7 @@ var defects = []defect{
 		{"sentinel/info.go", "if m.ballot.Unfinished(m.configEpoch) || !c.confirmed(m)", `if m.ballot.Unfinished(m.configEpoch) && m.ballot.Vote != "" || !c.confirmed(m)`},
 	}},
 	{name: "forced for having waited in TILT", transcript: "manual-in-tilt.txt", shows: `BROKEN .* I-5: .*`, edits: []edit{
-		{"sentinel/detect_tilt.go", "f.startedAt = c.now.Mono", ""},
+		{"sentinel/failover_state.go", "f.startedAt = c.now.Mono", ""},
 	}},
 	{name: "a start that cannot write its file votes at once", rule: "E-45", edits: []edit{
 		{"sentinel/durable_written.go", "c.votingSuspended.Until = c.now.Mono + suspensionSpan", "_ = 0"},
@@ -315,7 +315,7 @@ var defects = []defect{
 		{"sentinel/maintenance_rejoin.go", "return m.copies.history.Contains(&m.info, &r.info)", "return true"},
 	}},
 	{name: "a restarted master ends an import", transcript: "maintenance-sync-import-stop.txt", shows: `s \+switch-master m1`, edits: []edit{
-		{"sentinel/import.go", "m.copies.wasImporting = true", "m.copies.wasImporting = false"},
+		{"sentinel/copy_memory.go", "m.copies.wasImporting = true", "m.copies.wasImporting = false"},
 	}},
 	{name: "failover-limit limits nothing", transcript: "failover-limit.txt", shows: `\+3[4-9]\.\d+s \+switch-master`, edits: []edit{
 		{"sentinel/elect_hold.go", "if limit.Most == 0 || len(m.switches) < limit.Most {", "if true {"},
