@@ -37,7 +37,7 @@
 //	failover*.go                      the steps and kinds of a failover
 //	lease.go, sync*.go                proxy leases and synchronous mode
 //	declared.go, command_register.go  declared members and registration
-//	cluster*.go, shard.go             Redis Cluster
+//	cluster*.go                       Redis Cluster
 //	durable*.go                       saved state and the effects that wait for it
 //	command*.go, maintenance.go       SENTINEL commands
 //	maintenance_rejoin.go             servers that restart during maintenance

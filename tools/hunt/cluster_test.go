@@ -39,7 +39,7 @@ var clusterDefects = []defect{
 		{"sentinel/cluster_order.go", "x.epoch = max(x.epoch, n.Epoch)", ""},
 	}},
 	{name: "an owner that was not known makes a new shard", test: "TestOwnerThatWasNotKnown", edits: []edit{
-		{"sentinel/shard.go", "return rc.continues(s, m) },", "return false },"},
+		{"sentinel/cluster_shard.go", "return rc.continues(s, m) },", "return false },"},
 	}},
 	{name: "an order is delivered when the cut ends", transcript: "cluster-late-order.txt", shows: `0-16383 10.0.0.2:6381`, edits: []edit{
 		{"sentinel/link.go", "Abortive: ofShard", "Abortive: ofShard && false"},
@@ -48,7 +48,7 @@ var clusterDefects = []defect{
 		{"sentinel/failover_wait.go", "c.withdrawOrder(r)", ""},
 	}},
 	{name: "a former owner is believed after a start", test: "TestFormerOwnerIsNotFollowedAfterStart", edits: []edit{
-		{"sentinel/shard.go", " && !m.mayHaveReplaced(r)", ""},
+		{"sentinel/cluster_shard.go", " && !m.mayHaveReplaced(r)", ""},
 	}},
 	{name: "a slow node that has more is passed over", test: "TestSelectionWaitsForNodeWithMoreData", edits: []edit{
 		{"sentinel/failover_select.go", "m.awaitsNodeAheadOf(chosen.replica)", "false"},
@@ -71,9 +71,9 @@ var clusterDefects = []defect{
 		{"sentinel/cluster_repair.go", "act := c.tends(rc)", "act := len(rc.shards) > 0"},
 	}},
 	{name: "a shard is watched twice when a node that was of none takes it over", rule: "I-6|I-10|I-13", first: inClusters, edits: []edit{
-		{"sentinel/shard.go", "return !rc.view.Owns(m.shard.owner) && owner.Addr.Same(m.addr) },", `return m.shard.owner == "" && owner.Addr.Same(m.addr) },`},
-		{"sentinel/shard.go", "return !rc.view.Owns(m.shard.owner) && m.findReplica(owner.Addr) != nil", `return m.shard.owner == "" && m.findReplica(owner.Addr) != nil`},
-		{"sentinel/shard.go", "return rc.continues(s, m) },", "return false },"},
+		{"sentinel/cluster_shard.go", "return !rc.view.Owns(m.shard.owner) && owner.Addr.Same(m.addr) },", `return m.shard.owner == "" && owner.Addr.Same(m.addr) },`},
+		{"sentinel/cluster_shard.go", "return !rc.view.Owns(m.shard.owner) && m.findReplica(owner.Addr) != nil", `return m.shard.owner == "" && m.findReplica(owner.Addr) != nil`},
+		{"sentinel/cluster_shard.go", "return rc.continues(s, m) },", "return false },"},
 	}},
 	{name: "rescue ignores open slots", rule: "I-58", first: withHazards, edits: []edit{
 		{"sentinel/cluster_hold.go", "[]string{migrating[m.shard.owner], unseen,", "[]string{"},
@@ -94,6 +94,6 @@ var clusterDefects = []defect{
 		{"sentinel/cluster_hold.go", "return seen && (m != r.of || ids.incomplete) &&", "return seen && m == r.of && ids.incomplete &&"},
 	}},
 	{name: "a moved replica takes its former shard along", test: "TestMovedReplicaIsPromotedInItsNewShard", edits: []edit{
-		{"sentinel/shard.go", "(m.shard.slots == nil || s.Overlaps(m.shard.slots))", "s != nil"},
+		{"sentinel/cluster_shard.go", "(m.shard.slots == nil || s.Overlaps(m.shard.slots))", "s != nil"},
 	}},
 }

@@ -39,7 +39,7 @@ var defects = []defect{
 		{"sentinel/elect_epoch.go", "quorum.Restore(c.now.Mono, quorum.Epoch(f.LeaderEpoch), f.LeaderEpoch > f.ConfigEpoch)", "quorum.Restore(c.now.Mono, quorum.Epoch(f.ConfigEpoch), false)"},
 	}},
 	{name: "REMOVE and MONITOR forget the leader epoch", transcript: "remove-monitor-votes.txt", shows: `BROKEN .* I-2: .*`, edits: []edit{
-		{"sentinel/masters.go", "quorum.Restore(c.now.Mono, c.epoch, false)", "quorum.Restore(c.now.Mono, 0, false)"},
+		{"sentinel/master_list.go", "quorum.Restore(c.now.Mono, c.epoch, false)", "quorum.Restore(c.now.Mono, 0, false)"},
 	}},
 	{name: "count early", rule: "I-3", edits: []edit{
 		{"sentinel/elect.go", "return m.failover.voteSeq <= c.durableSeq", "return true"},
@@ -337,7 +337,7 @@ var defects = []defect{
 		{"sentinel/lease.go", "granted = min(ask, m.currentInstance().link.lastOK+m.downAfter/2-c.now.Mono)", "granted = ask"},
 	}},
 	{name: "REMOVE and MONITOR end leases", test: "TestVotesWaitForLeases", edits: []edit{
-		{"sentinel/masters.go", "leases:         c.leases[name],", "leases:         nil,"},
+		{"sentinel/master_list.go", "leases:         c.leases[name],", "leases:         nil,"},
 	}},
 	{name: "a late RELEASE ends what was renewed", test: "TestVotesWaitForLeases", edits: []edit{
 		{"sentinel/lease.go", "ok && held.serial <= serial {", "ok && held.serial > 0 {"},
