@@ -112,9 +112,6 @@ func (l look) role() []byte {
 // printer writes rows into the reply.
 func (l *look) printer() printer { return printer{&l.table, l.c, l.at} }
 
-// value makes v the reply.
-func (l *look) value(v resp.Value) { l.text = resp.Append(l.text, l.proto, v) }
-
 // named is the master that argument 2 names; nil after the error was answered.
 func (l *look) named() *master {
 	m := l.c.byName[string(l.args[2])]
@@ -129,7 +126,7 @@ func (l *look) list(n int) bool {
 	if n > lookRows {
 		return false
 	}
-	l.text = resp.AppendHeader(l.text, '*', int64(n))
+	l.arrayHeader(n)
 	return true
 }
 

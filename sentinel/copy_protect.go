@@ -21,6 +21,12 @@ import (
 // protectAfter is how long after ODOWN a failover that could proceed counts as pending.
 const protectAfter = 2 * time.Second
 
+// shutdownState tracks the commands that must complete before the process exits.
+type shutdownState struct {
+	stopping    bool // the process is about to exit
+	reattaching int  // replies that the shutdown waits for (D-15)
+}
+
 // protect detaches the servers through which the best copy could be overwritten.
 func (c *Core) protect(m *master, d *decision) {
 	stalled := m.odown && (d.Action == bestcopy.Wait || c.now.Mono >= m.odownSince+protectAfter)

@@ -27,10 +27,9 @@ type Core struct {
 	now Stamp
 	rng *rng.Rand
 
-	myID     string
-	idSeq    Seq          // the write of myID, if it was made in this life
-	epoch    quorum.Epoch // current_epoch
-	heard    heardEpoch
+	myID  string
+	idSeq Seq // the write of myID, if it was made in this life
+	epochState
 	general  conf.State // boot, for the general settings it carries
 	logLevel string
 
@@ -54,18 +53,13 @@ type Core struct {
 	linkTable
 	guides map[LinkID]*guide // the servers that demoted masters replicate from, while they are queried
 
-	stopping    bool // the process is about to exit
-	reattaching int  // replies that the shutdown waits for (D-15)
+	shutdownState
 
 	clusters []*redisCluster
 	calls    map[LinkID]*redisCluster // connections to seeds
 
-	deadlines deadlines.Heap[node]
-	work      []node
-	stale     node   // has acted in vain, see Check; nil = none
-	phases    uint64 // that were drawn
-	acting    bool   // nodes are acting now
-	visits    uint64 // nodes that acted, for tests of how cost grows
+	scheduler
+	phases uint64 // that were drawn
 
 	access      Access
 	accessKnown bool        // an Access input has arrived
@@ -77,8 +71,6 @@ type Core struct {
 	tiltState
 
 	durability
-	// toldEpochs: that no epochs are left has been logged.
-	toldEpochs      bool
 	votingSuspended disk.VotingSuspension
 	disk            disk.Tracker
 	admission       admission
@@ -100,6 +92,15 @@ type Core struct {
 	table table    // room for the next listing
 }
 
+// scheduler decides which nodes act in a step.
+type scheduler struct {
+	deadlines deadlines.Heap[node]
+	work      []node
+	stale     node   // has acted in vain, see Check; nil = none
+	acting    bool   // nodes are acting now
+	visits    uint64 // nodes that acted, for tests of how cost grows
+}
+
 // New makes a Core from the state in sentinel.conf. Its error says what is
 // wrong with boot, which conf has checked already. The caller carries out
 // Start's effects before it steps.
@@ -115,7 +116,8 @@ func New(now Stamp, boot conf.State, seed uint64) (*Core, error) {
 		peerUser:          boot.SentinelUser,
 		peerPass:          boot.SentinelPass,
 		params:            periods.Default(),
-		epoch:             quorum.Epoch(boot.CurrentEpoch),
+		epochState:        epochState{epoch: quorum.Epoch(boot.CurrentEpoch)},
+		votingSuspended:   disk.VotingSuspension{Until: never},
 		byName:            map[string]*master{},
 		guides:            map[LinkID]*guide{},
 		calls:             map[LinkID]*redisCluster{},
@@ -125,7 +127,6 @@ func New(now Stamp, boot conf.State, seed uint64) (*Core, error) {
 		movedAt:           never,
 		ownIPs:            map[string]bool{},
 		clone:             clone{heardAt: never, toldAt: never},
-		votingSuspended:   disk.VotingSuspension{Until: never},
 		disk:              disk.Tracker{BeganAt: never},
 		linkTable:         newLinkTable(),
 	}

@@ -65,3 +65,6 @@ func (c *Core) admitElection() bool {
 	a.roomFreed = false
 	return false
 }
+
+// freeRoom records that a vote request is no longer in flight, so a queued election may start.
+func (a *admission) freeRoom() { a.roomFreed = true }

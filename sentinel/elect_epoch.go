@@ -27,6 +27,14 @@ type heardEpoch struct {
 	next  time.Duration // not adopted before
 }
 
+// epochState is the current epoch and what has been received and logged about it.
+type epochState struct {
+	epoch quorum.Epoch // current_epoch
+	heard heardEpoch
+	// toldEpochs: that no epochs are left has been logged.
+	toldEpochs bool
+}
+
 func (h *heardEpoch) act(c *Core) {
 	if h.due(c) <= c.now.Mono {
 		c.adoptHeard()

@@ -7,6 +7,14 @@ import (
 	"gosentinel/replication"
 )
 
+// following records whether and since when a replica follows the monitored master.
+type following struct {
+	follows    bool          // in its last INFO as a replica it followed the master that we watch …
+	joinedAt   time.Duration // … since then, if it does; never = it has not been seen to
+	followedAs string        // its run ID when it last followed the master
+	departures int           // how often it was taken out of the group, lately
+}
+
 // fixTime is when a replica of another master may be re-pointed: one that our
 // failovers have left behind soon, one that somebody has moved after a
 // failover-timeout. A leader that is alive may be pacing its slots, so it is left

@@ -11,8 +11,8 @@ import (
 	"gosentinel/sentinel/internal/problems"
 )
 
-// infoPoll says whether an instance is queried for INFO outside its period. Only this file writes its
-// fields, which tidy.LinkFields checks. A caller of its methods must also touch the instance.
+// infoPoll says whether an instance is queried for INFO outside its period.
+// A caller of its methods must also touch the instance.
 type infoPoll struct {
 	isRequested bool // the next INFO is due immediately
 	isAwaited   bool // an INFO has no reply yet, and no other is sent meanwhile

@@ -580,7 +580,7 @@ func (c *Core) forget(cn *conn) {
 		}
 	}
 	if cn.pending.elections > 0 {
-		c.admission.roomFreed = true
+		c.admission.freeRoom()
 	}
 	cn.pending.clear()
 	cn.id, cn.state, cn.local, cn.ping = 0, connClosed, "", nil

@@ -198,7 +198,7 @@ func (c *Core) answer(in *Answer) {
 		return
 	}
 	if p.first && cn.pending.elections == quorum.MaxUnansweredElections-1 {
-		c.admission.roomFreed = true
+		c.admission.freeRoom()
 	}
 	if p.is.blockedByPause() && cn.link.watchesPause() {
 		cn.link.pausedSince = 0

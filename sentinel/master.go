@@ -19,13 +19,8 @@ type master struct {
 	node  masterNode
 	shard *shard // nil = it is none of a cluster that is watched
 
-	options          conf.Options  // as set; derive makes the rest of these
-	downAfter        time.Duration // at most longest, as the next two
-	failoverTimeout  time.Duration
-	rebootDownAfter  time.Duration     // 0 = off
-	refusedAfter     time.Duration     // 0 = off
-	unreachableAfter time.Duration     // 0 = off
-	words            map[string]string // renames by command in upper case
+	options conf.Options // as set
+	derivedOptions
 
 	replicas   []*replica
 	peers      []*peer
@@ -74,9 +69,7 @@ type master struct {
 	turnedAway    []turnedAway    // hellos that cause findings
 	otherClock    hello.Clock     // of a Sentinel that is behind and whose hellos are dropped (G-97)
 
-	conditions []serverCondition // reported by supervisors (M-26)
-	journals   []serverJournal
-	final      finalOffset
+	serverReports
 
 	copies        copyMemory         // what is known about the group's data (D-2)
 	former        []replication.Addr // that it had before, the oldest first
@@ -94,6 +87,16 @@ type master struct {
 	diskSwitchover diskSwitchover
 	failback       failbackState
 	priorities     []serverPriority
+}
+
+// derivedOptions caches what derive computes from the options.
+type derivedOptions struct {
+	downAfter        time.Duration // at most longest, as the next two
+	failoverTimeout  time.Duration
+	rebootDownAfter  time.Duration     // 0 = off
+	refusedAfter     time.Duration     // 0 = off
+	unreachableAfter time.Duration     // 0 = off
+	words            map[string]string // renames by command in upper case
 }
 
 // voters is how many Sentinels vote on this master, ourselves included.

@@ -114,7 +114,7 @@ func (c *Core) load(f *conf.Master, of *shard) error {
 func (c *Core) newReplica(m *master, addr replication.Addr) *replica {
 	r := &replica{
 		replicaAttempt: replicaAttempt{sentAt: never}, demotionState: demotionState{demotedAt: never},
-		joinedAt: never, record: replication.NewRecord(c.now.Mono), interruptedAt: farAway,
+		following: following{joinedAt: never}, record: replication.NewRecord(c.now.Mono), interruptedAt: farAway,
 	}
 	r.instance = newInstance(c, kindReplica, m, addr)
 	r.replica = r
@@ -143,7 +143,8 @@ func (c *Core) newPeer(m *master, addr replication.Addr, runID string) *peer {
 	invariant.That(runID != c.myID, "E-6", "adding this Sentinel as its own peer")
 	invariant.That(m.findPeer(runID) == nil, "B-430", "peer %s of %s is already known", runID, m.name)
 	p := &peer{
-		heardAt: c.now.Mono, agreedAt: never, asksAt: never, disputeAt: never,
+		asksAt: never, disputeAt: never,
+		lastHello:   lastHello{heardAt: c.now.Mono, agreedAt: never},
 		peerOpinion: peerOpinion{answeredAt: c.now.Mono, askedAt: never, voteReply: noVoteReply()},
 	}
 	p.instance = newInstance(c, kindPeer, m, addr)

@@ -12,6 +12,15 @@ type helloState struct {
 	echoes     uint8         // how many of ours its own channel has yet to send back (G-31)
 }
 
+// lastHello is what a peer has announced in its hellos.
+type lastHello struct {
+	heardAt  time.Duration // last hello; creation counts
+	hello    string        // the payload of that hello, to know a repetition
+	said     configuration // what that hello says of the master
+	agreedAt time.Duration // the last hello that gave the master the address that we ask for; never
+	claim    claimed       // the address it is said to have moved to
+}
+
 // reset stops waiting for the reply to a hello, and for the pause after an error.
 func (s *helloState) reset() { s.helloBusy, s.helloNext = false, never }
 

@@ -44,6 +44,13 @@ type supervisorReport struct {
 	lastBackup         int64 // Unix seconds, according to its supervisor; 0 = none
 }
 
+// serverReports is what the supervisors of a group's servers have reported.
+type serverReports struct {
+	conditions []serverCondition // reported by supervisors (M-26)
+	journals   []serverJournal
+	final      finalOffset
+}
+
 // parseConditions returns the texts of [CONDITION code text]... by code. A later release may send other codes.
 func parseConditions(args [][]byte) (texts map[string]string, ok bool) {
 	const clauseWords = 3

@@ -103,3 +103,9 @@ func (t *table) maps() []resp.Value {
 	t.text, t.rows = t.text[:0], t.rows[:0]
 	return out
 }
+
+// value appends v as a whole reply.
+func (t *table) value(v resp.Value) { t.text = resp.Append(t.text, t.proto, v) }
+
+// arrayHeader begins a reply of n rows.
+func (t *table) arrayHeader(n int) { t.text = resp.AppendHeader(t.text, '*', int64(n)) }
