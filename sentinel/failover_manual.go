@@ -9,6 +9,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/lease"
 	"gosentinel/sentinel/internal/refusal"
 )
 
@@ -178,7 +179,7 @@ func (c *Core) forceTime(m *master) time.Duration {
 	}
 	wait := quorum.ForceAfter(r)
 	if m.usesLeases() {
-		wait += leaseMax // others may have granted some, and cannot tell
+		wait += lease.MaxDuration // others may have granted some, and cannot tell
 	}
 	f := &m.failover
 	if f.kind.coordinates() || m.shard != nil {

@@ -9,6 +9,7 @@ import (
 	"gosentinel/internal/base/plural"
 	"gosentinel/internal/rules/advice"
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/internal/lease"
 	"gosentinel/sentinel/internal/problems"
 )
 
@@ -32,7 +33,7 @@ type ProxyRejected struct {
 
 func (ProxyRejected) isInput() {}
 
-// proxyFleet is what a Sentinel knows about the proxies of one master. Each table has at most maxHolders entries.
+// proxyFleet is what a Sentinel knows about the proxies of one master. Each table has at most lease.MaxHolders entries.
 type proxyFleet struct {
 	polling  map[string]time.Duration // by holder: when it last polled
 	refusing map[string]refusingProxy // by holder
@@ -51,7 +52,7 @@ func remember[V any](table *map[string]V, key string, value V, hasExpired func(V
 	}
 	if _, isKnown := (*table)[key]; !isKnown {
 		maps.DeleteFunc(*table, func(_ string, old V) bool { return hasExpired(old) })
-		if len(*table) >= maxHolders {
+		if len(*table) >= lease.MaxHolders {
 			return
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/internal/lease"
 )
 
 type fleetRig struct {
@@ -90,10 +91,10 @@ func TestRejectedLoginsAreBoundedAndStopNothing(t *testing.T) {
 	r := newFleet(t)
 	r.step(ProxyRejected{Name: "other", Host: "10.5.0.1"})
 	require.Empty(t, causesOf(r.c, r.m, diagnose.CodeProxyRefused))
-	for k := range maxHolders + 1 {
+	for k := range lease.MaxHolders + 1 {
 		r.reject(fmt.Sprint("host", k))
 	}
-	require.Len(t, r.m.fleet.rejected, maxHolders)
+	require.Len(t, r.m.fleet.rejected, lease.MaxHolders)
 	require.False(t, r.c.isFleetLockedOut(r.m), "no proxy has ever used this group")
 	r.wait(rejectionAge)
 	r.reject("new")

@@ -1,7 +1,6 @@
 package sentinel
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/sentinel/internal/cmdargs"
+	"gosentinel/sentinel/internal/lease"
 	"gosentinel/sentinel/internal/refusal"
 )
 
@@ -22,19 +22,15 @@ import (
 // Rule: P-20 to P-27.
 
 const (
-	leaseMax    = time.Second                    // the longest that is granted
-	leaseBoot   = leaseMax + 50*time.Millisecond // how long a former life's may last
-	leaseWant   = 10 * time.Second               // for how long after a request a lease counts as wanted
-	leaseMemory = 10 * time.Minute               // how long after a request a master counts as having proxies
-	leaseFew    = 2                              // less than the part of what is asked for is not worth it
-	leaseBell   = "__gosentinel__:lease"         // where holders hear that they are to ask again
+	leaseBoot   = lease.MaxDuration + 50*time.Millisecond // how long a former life's may last
+	leaseWant   = 10 * time.Second                        // for how long after a request a lease counts as wanted
+	leaseMemory = 10 * time.Minute                        // how long after a request a master counts as having proxies
+	leaseFew    = 2                                       // less than the part of what is asked for is not worth it
+	leaseBell   = "__gosentinel__:lease"                  // where holders hear that they are to ask again
 
 	// leaseReevaluation is the shortest time between two reevaluations of a master for lease requests.
 	leaseReevaluation = 50 * time.Millisecond
 
-	maxHolder       = 40   // bytes
-	maxHolders      = 1024 // of one master
-	maxLeaseNames   = 256  // in one request
 	maxVotesWaiting = 1024 // for one master
 )
 
@@ -45,21 +41,14 @@ const (
 // Rule: P-21, P-23, P-27.
 type leases struct {
 	place
-	name    string
-	of      *master // for whom they were granted
-	holders map[string]lease
-	until   time.Duration // the end of the last of them
-	wanted  time.Duration // when one was last asked for; never
+	name   string
+	of     *master // for whom they were granted
+	ledger lease.Ledger
+	wanted time.Duration // when one was last asked for; never
 	// reevaluateAt is when a request next makes the Sentinel reevaluate the master.
 	reevaluateAt time.Duration
 	told         bool          // nothing is granted, and who asks for it has not heard yet that something is again
 	votes        []voteRequest // that wait for their end
-}
-
-// lease is one promise; a holder renews it with a higher serial.
-type lease struct {
-	serial int64
-	until  time.Duration
 }
 
 // voteRequest is a request for our vote that has not been decided on.
@@ -76,37 +65,25 @@ type voteRequest struct {
 //
 // Rule: P-20.
 func (c *Core) leaseCommand(in Request) {
-	holder, names := string(in.Args[2]), in.Args[5:]
-	serial, ok := resp.ParseInt(in.Args[3])
-	bad := ""
-	switch ask, isMillis := resp.ParseInt(in.Args[4]); {
-	case holder == "" || len(holder) > maxHolder || strings.ContainsFunc(holder, func(r rune) bool { return r <= ' ' || r > '~' }):
-		bad = holder
-	case !ok || serial < 1:
-		bad = string(in.Args[3])
-	case equalFold(string(in.Args[4]), "RELEASE"):
-		c.releaseLeases(holder, serial, names)
+	r, invalid, ok := lease.ParseRequest(in.Args[2:])
+	switch {
+	case !ok:
+		c.refuse(in.ID, "ERR Invalid argument '"+cmdargs.Echo(string(invalid))+"' for SENTINEL LEASE")
+	case r.Action == lease.Release:
+		c.releaseLeases(r.Holder, r.Serial, r.Names)
 		c.reply(in.ID, resp.OK)
-		return
-	case equalFold(string(in.Args[4]), syncrep.Refusing) && len(names) == 2:
+	case r.Action == lease.ReportRefusal:
 		c.proxyRefusing(in)
-		return
-	case !isMillis || ask < 0 || ask > int64(leaseMax/time.Millisecond):
-		bad = string(in.Args[4])
-	case len(names) > maxLeaseNames:
-		bad = string(names[maxLeaseNames])
 	default:
-		rows := make([]resp.Value, len(names))
-		for k, name := range names {
+		rows := make([]resp.Value, len(r.Names))
+		for k, name := range r.Names {
 			if m := c.byName[string(name)]; m != nil {
-				c.noteProxyPoll(m, holder)
-				rows[k] = c.grantLeaseRow(m, holder, serial, time.Duration(ask)*time.Millisecond)
+				c.noteProxyPoll(m, r.Holder)
+				rows[k] = c.grantLeaseRow(m, r.Holder, r.Serial, r.Duration)
 			}
 		}
 		c.reply(in.ID, resp.List(rows...)) // what it shows is on disk first (E-40)
-		return
 	}
-	c.refuse(in.ID, "ERR Invalid argument '"+cmdargs.Echo(bad)+"' for SENTINEL LEASE")
 }
 
 // grantLeaseRow answers for one master.
@@ -160,14 +137,12 @@ func (c *Core) grantLease(m *master, holder string, serial int64, ask time.Durat
 	if granted < time.Millisecond {
 		return 0, refusal.LeaseDown
 	}
-	if !l.admits(holder, serial, c.now.Mono) {
+	granted = granted.Truncate(time.Millisecond)
+	if !l.ledger.Grant(c.now.Mono, holder, serial, c.now.Mono+granted) {
 		return 0, refusal.LeaseLimit
 	}
 	invariant.That(!m.ballot.Unfinished(m.configEpoch), "P-21", "granting a lease on %s while this Sentinel's vote may still elect a leader", m.name)
-	granted = granted.Truncate(time.Millisecond)
 	l.of = m
-	l.holders[holder] = lease{serial, max(l.holders[holder].until, c.now.Mono+granted)} // a longer one before may still be counted on
-	l.until = max(l.until, c.now.Mono+granted)
 	c.touchLeases(m)
 	if !c.general.Leases {
 		c.general.Leases = true
@@ -176,31 +151,13 @@ func (c *Core) grantLease(m *master, holder string, serial int64, ask time.Durat
 	return granted, nil
 }
 
-// admits reports whether a request is newer than its holder's lease, or comes from a new holder for which
-// there is room. It makes room by dropping expired leases, which a proxy that has exited never releases.
-//
-// That also drops their serials. A serial only keeps a late request or release from replacing a newer lease
-// that is still valid. A late request that is granted instead can only postpone a vote.
-//
-// Rule: P-27.
-func (l *leases) admits(holder string, serial int64, now time.Duration) bool {
-	old, isKnown := l.holders[holder]
-	if isKnown {
-		return serial > old.serial
-	}
-	if len(l.holders) >= maxHolders {
-		maps.DeleteFunc(l.holders, func(_ string, held lease) bool { return held.until <= now })
-	}
-	return len(l.holders) < maxHolders
-}
-
 // whyNoLease is why nothing is granted on m; nil = something is.
 //
 // Rule: P-21, P-27.
 func (c *Core) whyNoLease(m *master, l *leases) refusal.Reason {
 	switch {
 	// Without a count, a Sentinel that has not met the others does not know how many leases a proxy needs.
-	case c.now.Mono < c.discoveryEnd(m) && m.expectedSentinels() == 0, l.of != m && c.now.Mono < l.until:
+	case c.now.Mono < c.discoveryEnd(m) && m.expectedSentinels() == 0, l.of != m && c.now.Mono < l.ledger.End():
 		return refusal.LeaseYoung
 	// Nor who knows fewer than an election takes: it has forgotten them, or they it.
 	case m.voters() < m.options.Quorum, c.doubtsCount(m):
@@ -247,7 +204,7 @@ func (c *Core) mayBeVotedOut(m *master) bool {
 // ensureLeases are those under the name of m, which may have none yet.
 func (c *Core) ensureLeases(m *master) *leases {
 	if m.leases == nil {
-		m.leases = &leases{name: m.name, of: m, holders: map[string]lease{}, wanted: never, until: never}
+		m.leases = &leases{name: m.name, of: m, ledger: lease.NewLedger(), wanted: never}
 		c.leases[m.name] = m.leases
 	}
 	return m.leases
@@ -259,16 +216,7 @@ func (c *Core) ensureLeases(m *master) *leases {
 // Rule: P-20.
 func (c *Core) releaseLeases(holder string, serial int64, names [][]byte) {
 	for _, name := range names {
-		l := c.leases[string(name)]
-		if l == nil {
-			continue
-		}
-		if held, ok := l.holders[holder]; ok && held.serial <= serial {
-			delete(l.holders, holder)
-			l.until = never
-			for _, o := range l.holders { // any order: the last is sought
-				l.until = max(l.until, o.until)
-			}
+		if l := c.leases[string(name)]; l != nil && l.ledger.Release(holder, serial) {
 			c.touch(l)
 			c.touchLeases(l.of)
 		}
@@ -293,11 +241,11 @@ func (c *Core) leasedUntil(m *master) time.Duration {
 		return until
 	}
 	if m.leases != nil {
-		until = max(until, m.leases.until)
+		until = max(until, m.leases.ledger.End())
 	}
 	for _, o := range c.byAddr.All(m.addr) {
 		if o.leases != nil {
-			until = max(until, o.leases.until)
+			until = max(until, o.leases.ledger.End())
 		}
 	}
 	return until
@@ -329,11 +277,11 @@ func (l *leases) act(c *Core) {
 	}
 	if none := m == nil || c.whyNoLease(m, l) != nil; none != l.told {
 		l.told = none
-		if !none || len(l.holders) > 0 { // else nobody has one that is not renewed
+		if !none || l.ledger.Holders() > 0 { // else nobody has one that is not renewed
 			c.emitNow(Tell{Channel: leaseBell, Payload: l.name})
 		}
 	}
-	if len(l.holders) == 0 && len(l.votes) == 0 && c.now.Mono >= l.wanted+leaseWant {
+	if l.ledger.Holders() == 0 && len(l.votes) == 0 && c.now.Mono >= l.wanted+leaseWant {
 		delete(c.leases, l.name)
 		c.drop(l)
 		if m != nil {
@@ -346,15 +294,15 @@ func (l *leases) act(c *Core) {
 // end is when votes may be cast again.
 func (l *leases) end(c *Core) time.Duration {
 	if m := c.byName[l.name]; m != nil {
-		return max(l.until, c.leasedUntil(m))
+		return max(l.ledger.End(), c.leasedUntil(m))
 	}
-	return max(l.until, c.bootLeases)
+	return max(l.ledger.End(), c.bootLeases)
 }
 
 // over lets go what has waited for the end of all leases.
 func (l *leases) over(c *Core, m *master) {
-	if len(l.holders) > 0 {
-		clear(l.holders)
+	if l.ledger.Holders() > 0 {
+		l.ledger.DropHolders()
 		if m != nil {
 			c.touch(&m.node) // its own vote may count from now on
 		}
@@ -371,7 +319,7 @@ func (l *leases) over(c *Core, m *master) {
 }
 
 func (l *leases) due(c *Core) time.Duration {
-	if len(l.holders) > 0 || len(l.votes) > 0 {
+	if l.ledger.Holders() > 0 || len(l.votes) > 0 {
 		return l.end(c)
 	}
 	return l.wanted + leaseWant

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/internal/lease"
 )
 
 // leased is a Sentinel with two peers, whose master answers.
@@ -87,7 +88,7 @@ func TestWhenALeaseIsGranted(t *testing.T) {
 	got, why := r.lease("q", 1, 0)
 	require.Equal(t, "", why)
 	require.Zero(t, got, "who asks for nothing")
-	require.Len(t, m.leases.holders, 1)
+	require.Equal(t, 1, m.leases.ledger.Holders())
 	r.line("sentinel", "lease", "p", "1000", "release", "mm")
 	r.line("sentinel", "is-master-down-by-addr", "10.0.0.1", "6379", "1", peerID(0))
 	granted(0, "vote")
@@ -99,7 +100,7 @@ func TestWhenALeaseIsGranted(t *testing.T) {
 func TestExpiredLeasesMakeRoom(t *testing.T) {
 	r := leased(t)
 	r.lease("stays", 5, 1000)
-	for k := range maxHolders - 1 {
+	for k := range lease.MaxHolders - 1 {
 		r.lease(fmt.Sprint("former", k), 5, 100)
 	}
 	r.advance(99 * time.Millisecond)

@@ -339,8 +339,8 @@ var defects = []defect{
 	{name: "REMOVE and MONITOR end leases", test: "TestVotesWaitForLeases", edits: []edit{
 		{"sentinel/master_list.go", "leases:         c.leases[name],", "leases:         nil,"},
 	}},
-	{name: "a late RELEASE ends what was renewed", test: "TestVotesWaitForLeases", edits: []edit{
-		{"sentinel/lease.go", "ok && held.serial <= serial {", "ok && held.serial > 0 {"},
+	{name: "a late RELEASE ends what was renewed", test: "TestVotesWaitForLeases", in: "sentinel", edits: []edit{
+		{"sentinel/internal/lease/ledger.go", "|| held.serial > serial {", "|| held.serial <= 0 {"},
 	}},
 	{name: "the leases of a former life are forgotten", test: "TestARestartWaitsForTheLeasesOfBefore", edits: []edit{
 		{"sentinel/core.go", "c.bootLeases = now.Mono + leaseBoot", "_ = leaseBoot"},
