@@ -68,8 +68,8 @@ func (c *Core) forgetReplica(in Request, host string, port []byte, force bool) {
 		c.refuse(in.ID, refusal.InProgress.String())
 	case !m.sdown && m.listed(r) != nil:
 		c.refuse(in.ID, refusal.StillReplica{Replica: r.name}.String())
-	case m.refuseForgetMember(r) != "":
-		c.refuse(in.ID, m.refuseForgetMember(r))
+	case m.refuseForgetMember(r) != nil:
+		c.refuse(in.ID, m.refuseForgetMember(r).String())
 	default:
 		m.forgetMember(r.addr)
 		c.logLine(event.LevelNotice, "Replica "+r.name+" of '"+m.name+"' removed by SENTINEL FORGET")

@@ -41,7 +41,8 @@ type copyMemory struct {
 	saveAt   time.Duration // when the changed history is written; 0 = it is unchanged
 	saveSeq  Seq           // any write with a higher number includes the change
 
-	lossText   string        // what the master has lacked since its last restart
+	hasLoss    bool          // the master has lacked data since its last restart
+	lossText   string        // what it has lacked
 	lossAt     time.Duration // when that was found; 0 = no loss is being acted on
 	lossAgreed bool          // see bestcopy.Memory
 	doubtText  string        // signs of a loss in that restart that did not justify a failover
@@ -119,7 +120,7 @@ func (c *Core) observeProcess(i *instance) {
 			unchecked: restarted || i.mayHaveRestarted(), revision: p.revision,
 		}
 		if i.kind == kindMaster && restarted {
-			m.copies.lossText, m.copies.lossAt, m.copies.doubtText = "", 0, ""
+			m.copies.hasLoss, m.copies.lossText, m.copies.lossAt, m.copies.doubtText = false, "", 0, ""
 		}
 		if i.kind == kindMaster && p.unchecked {
 			for _, r := range m.replicas {

@@ -74,7 +74,7 @@ func (c *Core) recordLoss(m *master, d *decision) {
 			memory.lossAgreed = true
 		}
 	case d.Loss != "":
-		memory.lossText, memory.lossAt, memory.lossAgreed = d.Loss, max(c.now.Mono, 1), false
+		memory.hasLoss, memory.lossText, memory.lossAt, memory.lossAgreed = true, d.Loss, max(c.now.Mono, 1), false
 		c.logLine(event.LevelWarning, m.describe(c)+" "+d.Loss)
 		m.eachInstance(func(i *instance) { c.touch(i) }) // servers are queried more often
 	case d.Doubt != "" && !d.Comparing && memory.doubtText == "":

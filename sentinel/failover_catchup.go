@@ -126,7 +126,7 @@ func (m *master) sourceGone(r *replica) refusal.Excuse {
 	case m.sdown && !m.isUnreachableOnlyHere(), !m.connected() && m.link.refusedAt != never:
 		return refusal.SourceDown
 	// Catching up with a master that lost its data would erase the replica's.
-	case w.target.Known() && w.runID != m.runID, m.copies.lossText != "" && r.info.ReplID != m.info.ReplID:
+	case w.target.Known() && w.runID != m.runID, m.copies.hasLoss && r.info.ReplID != m.info.ReplID:
 		return refusal.SourceRestarted
 	}
 	return refusal.NoExcuse

@@ -1,12 +1,11 @@
 package sentinel
 
 import (
-	"fmt"
 	"slices"
 
-	"gosentinel/internal/base/plural"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/refusal"
 )
 
 // SENTINEL FORGET stops monitoring a member immediately, but the member counts for a failover until
@@ -16,21 +15,19 @@ import (
 //
 // Rule: SY-8.
 
-// refuseForgetMember says why SENTINEL FORGET must not remove r, or returns "".
+// refuseForgetMember says why SENTINEL FORGET must not remove r, or returns nil.
 //
 // Rule: SY-8.
-func (m *master) refuseForgetMember(r *replica) string {
+func (m *master) refuseForgetMember(r *replica) refusal.Reason {
 	s := &m.sync
 	switch {
 	case !s.isMember(r.addr):
 	case m.sdown:
-		return "ERR " + r.name + " is a member of the synchronous group, which cannot change while the master is down. " +
-			"Bring a missing member back, or run SENTINEL FAILOVER with FORCE to accept the loss of writes"
+		return refusal.MembersFrozen{Replica: r.name}
 	case len(s.record.Members)-len(s.forgotten) <= s.record.Replicas+1:
-		return fmt.Sprintf("ERR Synchronous mode needs %s, and %s is one of the last. Add a replica or lower sync-replicas first",
-			plural.Count(s.record.Replicas, "member replica"), r.name)
+		return refusal.LastMembers{Replica: r.name, Needed: s.record.Replicas}
 	}
-	return ""
+	return nil
 }
 
 // forgetMember has the next record leave out the member at an address.

@@ -1,6 +1,10 @@
 package refusal
 
-import "fmt"
+import (
+	"fmt"
+
+	"gosentinel/internal/base/plural"
+)
 
 // Pending is a reason for which a supervised server does not count as the master or as a replica in
 // sync yet. Its text is the reason in the reply to SENTINEL REGISTER.
@@ -37,6 +41,29 @@ type StillReplica struct{ Replica string }
 
 func (r StillReplica) String() string {
 	return "ERR " + r.Replica + " is still a replica of the master. Stop it or point it to another master first"
+}
+
+// MembersFrozen rejects SENTINEL FORGET for a member of a synchronous group whose master is down.
+//
+// Rule: SY-8.
+type MembersFrozen struct{ Replica string }
+
+func (r MembersFrozen) String() string {
+	return "ERR " + r.Replica + " is a member of the synchronous group, which cannot change while the master is down. " +
+		"Bring a missing member back, or run SENTINEL FAILOVER with FORCE to accept the loss of writes"
+}
+
+// LastMembers rejects SENTINEL FORGET for a member that a synchronous group cannot do without.
+//
+// Rule: SY-8.
+type LastMembers struct {
+	Replica string
+	Needed  int
+}
+
+func (r LastMembers) String() string {
+	return fmt.Sprintf("ERR Synchronous mode needs %s, and %s is one of the last. Add a replica or lower sync-replicas first",
+		plural.Count(r.Needed, "member replica"), r.Replica)
 }
 
 // StillRunning rejects SENTINEL FORGET for a Sentinel that has responded lately.
