@@ -123,7 +123,7 @@ func (c *Core) addShard(rc *redisCluster, s *cluster.Shard) *master {
 	m := c.addMaster(name, at, rc.shardOptions(), &shard{of: rc, goneAt: never, importedAt: never})
 	c.resumeMaintenance(m)
 	c.changeMaster(m)
-	c.show(m)
+	c.publishView(m)
 	c.announceMonitor(m)
 	return m
 }

@@ -147,7 +147,7 @@ func (c *Core) finishMonitor(p *pendingMonitor, addr replication.Addr) {
 	m := c.addMaster(p.name, addr, options, nil)
 	// Before the rest, which all tell of it and wait for its write.
 	c.changeMaster(m)
-	c.show(m)
+	c.publishView(m)
 	c.replySaved(p.id)
 	// Behind the reply, as in the original (K-2.0).
 	c.announceMonitor(m)

@@ -207,7 +207,7 @@ func (c *Core) announceNames(names bool) {
 	c.announceHostnames = names
 	for _, m := range c.masters {
 		m.invalidateSaved()
-		c.show(m)
+		c.publishView(m)
 	}
 }
 

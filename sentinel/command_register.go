@@ -147,7 +147,7 @@ func (c *Core) register(m *master, addr replication.Addr, runID string) (members
 		return membership.Pending, refusal.PendingNotInShard
 	}
 	if i == nil {
-		return membership.Pending, c.considerApplicant(m, addr, runID)
+		return membership.Pending, c.admitApplicant(m, addr, runID)
 	}
 	if i.runID == runID {
 		i.process.supervised = true
@@ -192,11 +192,11 @@ func (c *Core) whyPending(i *instance, runID string) refusal.Reason {
 	return nil
 }
 
-// considerApplicant checks an unknown server, starts monitoring it if it may join, and returns
+// admitApplicant checks an unknown server, starts monitoring it if it may join, and returns
 // why it does not count yet. Until then, the server gets no hello and no role change.
 //
 // Rule: M-3.
-func (c *Core) considerApplicant(m *master, addr replication.Addr, runID string) refusal.Reason {
+func (c *Core) admitApplicant(m *master, addr replication.Addr, runID string) refusal.Reason {
 	m.applicants = slices.DeleteFunc(m.applicants, func(g *guide) bool { return g.over && c.now.Mono > g.asked+applicantTTL+selectMax })
 	k := slices.IndexFunc(m.applicants, func(g *guide) bool { return g.addr.Same(addr) })
 	switch {

@@ -172,7 +172,7 @@ func (c *Core) Start() []Effect {
 	}
 	c.logLine(event.LevelNotice, "Sentinel ID is "+c.myID)
 	for _, m := range c.masters {
-		c.show(m)
+		c.publishView(m)
 		c.announceMonitor(m)
 	}
 	return c.finish()

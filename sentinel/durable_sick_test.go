@@ -118,7 +118,7 @@ func TestObserverDoesNotWaitForItsDisk(t *testing.T) {
 		r.c.epoch++
 		m.configEpoch = r.c.epoch
 		r.c.changeMaster(m)
-		r.c.show(m)
+		r.c.publishView(m)
 		r.c.recordAndSaySwitch(m, r.c.text(m.addr), r.c.text(own))
 		r.c.switchMaster(m, own, "")
 		return r.step(Tick{})

@@ -98,10 +98,10 @@ func (c *Core) logCoded(level event.Level, e event.Event, text string) {
 	c.reportLoss(&e)
 }
 
-// show tells the View the address that clients are given for m.
+// publishView tells the View the address that clients are given for m.
 //
 // Rule: B-402, R-15.
-func (c *Core) show(m *master) {
+func (c *Core) publishView(m *master) {
 	c.emit(c.shown(m))
 	if m.view.seq <= c.durableSeq {
 		m.view.from = endpointText{} // that switch is no secret any more
@@ -109,10 +109,10 @@ func (c *Core) show(m *master) {
 	m.view.seq = c.requiredSeq
 }
 
-// showHeard is show, for an address that a peer announces: it is durable there.
+// publishHeardView is show, for an address that a peer announces: it is durable there.
 //
 // Rule: E-40.
-func (c *Core) showHeard(m *master) {
+func (c *Core) publishHeardView(m *master) {
 	c.emitNow(c.shown(m))
 	m.view = clientView{}
 }

@@ -457,7 +457,7 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 	m.lastPromotion = promotedConfig{f.epoch, c.seq, c.now.Mono}
 	// From here on the promotion is told, but each word of it waits for the write.
 	c.awaitWrite(m) // what the voters are asked, and when, is another matter once it is on disk
-	c.show(m)
+	c.publishView(m)
 	c.event(event.PromotedSlave, &r.instance, "")
 	c.simulateCrash(afterPromotion)
 	c.event(event.FailoverStateReconfSlaves, &m.instance, "")

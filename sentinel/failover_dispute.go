@@ -85,7 +85,7 @@ func (c *Core) confirmMaster(m *master) {
 	c.endAttempt(m)
 	c.reportConfirmed(m)
 	c.dropHeldNotifications(m)
-	c.show(m)
+	c.publishView(m)
 	c.helloAll(m)
 }
 

@@ -93,9 +93,9 @@ func (m *master) missedSwitch() bool {
 func (c *Core) publishSwitch(m *master, by string) {
 	// A peer has announced it, so it is durable there; a switch of ours is not yet.
 	if by != "" {
-		c.showHeard(m)
+		c.publishHeardView(m)
 	} else {
-		c.show(m)
+		c.publishView(m)
 	}
 	c.helloAll(m)
 	for _, r := range m.replicas {

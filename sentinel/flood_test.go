@@ -285,11 +285,11 @@ func TestFloodOfForgedNames(t *testing.T) {
 func TestIdleNamesAreForgotten(t *testing.T) {
 	r := newRig(t, named())
 	for i := range names.MaxIdle {
-		r.c.lookup(fmt.Sprintf("n%d", i))
+		r.c.ipOrStartLookup(fmt.Sprintf("n%d", i))
 	}
-	r.c.lookup("N0")
+	r.c.ipOrStartLookup("N0")
 	for i := range 10 {
-		r.c.lookup(fmt.Sprintf("more%d", i))
+		r.c.ipOrStartLookup(fmt.Sprintf("more%d", i))
 	}
 	requireNames(t, r.c)
 	require.Len(t, r.c.names.Entries(), 3+names.MaxIdle)

@@ -27,7 +27,7 @@ type nameUsers struct {
 //
 // Rule: B-1120, R-10, R-3.
 func (c *Core) address(host string, port int) (replication.Addr, bool) {
-	return c.addressBy(host, port, c.lookup)
+	return c.addressBy(host, port, c.ipOrStartLookup)
 }
 
 // addressAsKnown is address for what may not be remembered: no lookup is begun.
@@ -48,9 +48,9 @@ func (c *Core) addressBy(host string, port int, ip func(host string) string) (re
 	return c.names.Complete(replication.Addr{Host: host, IP: ip(host), Port: port}), true
 }
 
-// lookup is the IP that host last resolved to, "" if none; the mention of a
+// ipOrStartLookup is the IP that host last resolved to, "" if none; the mention of a
 // name without an IP begins its lookup.
-func (c *Core) lookup(host string) string {
+func (c *Core) ipOrStartLookup(host string) string {
 	n := c.names.Add(host)
 	if n == nil {
 		return ""
@@ -85,7 +85,7 @@ func (c *Core) refreshName(l *link) {
 	if !c.resolveHostnames || isLiteral(host) {
 		return
 	}
-	ip := c.lookup(host)
+	ip := c.ipOrStartLookup(host)
 	if ip != "" && l.cmd.state != connUp {
 		c.renumber(l, c.names.Complete(l.users[0].addr).IP)
 	}
@@ -209,7 +209,7 @@ func (c *Core) setIP(l *link, ip string) {
 				l.formerMaster = i.runID
 			}
 			c.reindex(i.of, old)
-			c.show(i.of)
+			c.publishView(i.of)
 			c.touchMaster(i.of) // a replica that follows one of the two IPs is judged differently now
 		case kindReplica:
 			c.renameReplica(i)

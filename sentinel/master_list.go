@@ -229,7 +229,7 @@ func (c *Core) resetMaster(m *master) {
 	c.closeLink(m.link)
 	c.restartClocks(m.link)
 	m.infoPoll.request()
-	c.show(m)
+	c.publishView(m)
 	c.event(event.ResetMaster, &m.instance, "")
 	c.touchMaster(m)
 }
@@ -313,7 +313,7 @@ func (c *Core) giveName(m *master, name string) {
 	m.name = name
 	c.bindLeases(m)
 	c.byName[name] = m
-	c.show(m)
+	c.publishView(m)
 	c.announceMonitor(m)
 	c.helloAll(m)
 }

@@ -42,7 +42,7 @@ func (c *Core) resolveSettingName(host string, since time.Duration) {
 	if n := c.names.Entries()[host]; n != nil && n.InSettings && n.StartedAt >= since || !names.IsHostName(host) {
 		return
 	}
-	c.lookup(host)
+	c.ipOrStartLookup(host)
 	if n := c.names.Entries()[host]; n != nil {
 		n.InSettings = true
 		c.askAgain(host, n)
