@@ -10,6 +10,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/cmdargs"
 	"gosentinel/sentinel/status"
 )
 
@@ -65,26 +66,21 @@ func (c *Core) clusterCommand(in Request) {
 //
 // Rule: CL-7, K-2.8.
 func (c *Core) monitorCluster(id ReqID, name string, words [][]byte) {
-	port, portOK := resp.ParseInt(words[1])
-	size, sizeOK := resp.ParseInt(words[2])
+	port, size, errorReply := cmdargs.ParseMonitor(words[1], words[2])
 	_, hostOK := c.address(string(words[0]), 0)
 	switch {
-	case !sizeOK || size > conf.MaxNumber:
-		c.refuse(id, textBadQuorum)
-	case !portOK:
-		c.refuse(id, textNoPort)
-	case size < 1:
-		c.refuse(id, textLowQuorum)
+	case errorReply != "":
+		c.refuse(id, errorReply)
 	case !hostOK:
-		c.refuse(id, textBadAddress)
+		c.refuse(id, cmdargs.InvalidAddress)
 	case port < 1 || port > 65535:
-		c.refuse(id, textBadPort)
+		c.refuse(id, cmdargs.PortOutOfRange)
 	case !conf.ValidClusterName(name):
-		c.refuse(id, textBadName)
+		c.refuse(id, cmdargs.InvalidName)
 	case c.nameTaken(name) || slices.ContainsFunc(c.masters, func(m *master) bool { return strings.HasPrefix(m.name, name+"/") }):
-		c.refuse(id, textDuplicate)
+		c.refuse(id, cmdargs.DuplicateName)
 	default:
-		options := conf.DefaultOptions(int(size))
+		options := conf.DefaultOptions(size)
 		options.DownAfter, options.FailoverTimeout = c.params.DefaultDownAfter, c.params.DefaultFailoverTimeout
 		c.change()
 		c.addCluster(name, []conf.Endpoint{{Host: string(words[0]), Port: int(port)}}, options)

@@ -10,6 +10,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/internal/cmdargs"
 	"gosentinel/sentinel/internal/refusal"
 )
 
@@ -100,16 +101,16 @@ func TestErrorsOfClusters(t *testing.T) {
 		{"CLUSTER mymaster", "ERR No such cluster with that name"},
 		{"CLUSTER drx WHAT", textBadCluster},
 		{"CLUSTER drx FORGET", textBadCluster},
-		{"CLUSTER drx MONITOR 10.0.0.1 6379 2", textDuplicate},
-		{"CLUSTER mymaster MONITOR 10.0.0.1 6379 2", textDuplicate},
-		{"CLUSTER a/b MONITOR 10.0.0.1 6379 2", textBadName},
-		{"CLUSTER a MONITOR 10.0.0.1 0 2", textBadPort},
-		{"CLUSTER a MONITOR 10.0.0.1 x 2", textNoPort},
-		{"CLUSTER a MONITOR nohost 6379 2", textBadAddress},
-		{"CLUSTER a MONITOR 10.0.0.1 6379 0", textLowQuorum},
-		{"CLUSTER a MONITOR 10.0.0.1 6379 x", textBadQuorum},
-		{"MONITOR drx 10.0.0.1 6379 2", textDuplicate},
-		{"MONITOR drx/new 10.0.0.1 6379 2", textDuplicate},
+		{"CLUSTER drx MONITOR 10.0.0.1 6379 2", cmdargs.DuplicateName},
+		{"CLUSTER mymaster MONITOR 10.0.0.1 6379 2", cmdargs.DuplicateName},
+		{"CLUSTER a/b MONITOR 10.0.0.1 6379 2", cmdargs.InvalidName},
+		{"CLUSTER a MONITOR 10.0.0.1 0 2", cmdargs.PortOutOfRange},
+		{"CLUSTER a MONITOR 10.0.0.1 x 2", cmdargs.PortNotNumber},
+		{"CLUSTER a MONITOR nohost 6379 2", cmdargs.InvalidAddress},
+		{"CLUSTER a MONITOR 10.0.0.1 6379 0", cmdargs.QuorumTooLow},
+		{"CLUSTER a MONITOR 10.0.0.1 6379 x", cmdargs.InvalidQuorum},
+		{"MONITOR drx 10.0.0.1 6379 2", cmdargs.DuplicateName},
+		{"MONITOR drx/new 10.0.0.1 6379 2", cmdargs.DuplicateName},
 		{"SET drx/0 quorum 1", "ERR drx/0 is a shard of cluster drx"},
 		{"REMOVE drx/0", "ERR drx/0 is a shard of cluster drx"},
 		{"SET drx parallel-syncs 2", "ERR Option 'parallel-syncs' does not apply to a cluster"},

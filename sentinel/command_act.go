@@ -10,17 +10,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
-)
-
-// Errors of SENTINEL MONITOR (K-2.8).
-const (
-	textBadQuorum  = "ERR Invalid quorum"
-	textLowQuorum  = "ERR Quorum must be 1 or greater."
-	textNoPort     = "ERR Invalid port"
-	textBadPort    = "ERR Invalid port number."
-	textBadAddress = "ERR Invalid IP address or hostname specified"
-	textBadName    = "ERR Invalid master name."
-	textDuplicate  = "ERR Duplicate master name."
+	"gosentinel/sentinel/internal/cmdargs"
 )
 
 const (
@@ -58,33 +48,25 @@ func (p *pendingMonitor) due(*Core) time.Duration { return p.until }
 // Rule: K-2.8, R-3, R-10.
 func (c *Core) monitor(in Request) {
 	name, host := string(in.Args[2]), string(in.Args[3])
-	size, sizeOK := resp.ParseInt(in.Args[5])
-	port, portOK := resp.ParseInt(in.Args[4])
-	switch {
-	case !sizeOK || size > conf.MaxNumber:
-		c.refuse(in.ID, textBadQuorum)
-		return
-	case !portOK:
-		c.refuse(in.ID, textNoPort)
-		return
-	case size < 1:
-		c.refuse(in.ID, textLowQuorum)
+	port, size, errorReply := cmdargs.ParseMonitor(in.Args[4], in.Args[5])
+	if errorReply != "" {
+		c.refuse(in.ID, errorReply)
 		return
 	}
 	addr, ok := c.monitorAddress(host)
 	switch {
 	case !ok:
-		c.refuse(in.ID, textBadAddress)
+		c.refuse(in.ID, cmdargs.InvalidAddress)
 		return
 	case port < 0 || port > 65535:
-		c.refuse(in.ID, textBadPort)
+		c.refuse(in.ID, cmdargs.PortOutOfRange)
 		return
 	case !conf.ValidMasterName(name) || !conf.FitsHello(name):
-		c.refuse(in.ID, textBadName)
+		c.refuse(in.ID, cmdargs.InvalidName)
 		return
 	}
 	p := &pendingMonitor{
-		id: in.ID, name: name, host: host, port: int(port), quorum: int(size),
+		id: in.ID, name: name, host: host, port: int(port), quorum: size,
 		until: c.now.Mono + monitorPatience,
 	}
 	if addr.IP != "" {
@@ -132,10 +114,10 @@ func (c *Core) finishMonitor(p *pendingMonitor, addr replication.Addr) {
 	c.drop(p)
 	switch {
 	case addr.IP == "" || !c.resolveHostnames && !isLiteral(p.host):
-		c.refuse(p.id, textBadAddress)
+		c.refuse(p.id, cmdargs.InvalidAddress)
 		return
 	case c.nameTaken(p.name):
-		c.refuse(p.id, textDuplicate)
+		c.refuse(p.id, cmdargs.DuplicateName)
 		return
 	}
 	if addr.Host == "" {

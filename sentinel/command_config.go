@@ -1,57 +1,13 @@
 package sentinel
 
 import (
-	"slices"
 	"strings"
-	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/wire/command"
-	"gosentinel/internal/wire/resp"
 	"gosentinel/internal/wire/syntax"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/cmdargs"
 )
-
-const textOnlyConfig = "ERR Only SENTINEL CONFIG GET <param> [<param> <param> ...]/ SET <param> <value> [<param> <value> ...] are supported."
-
-// setting is a key of SENTINEL CONFIG. valid tells whether a value may be set,
-// nil accepts any; text says that it is to be one that the file can hold. set carries it out, after all values were found valid.
-type setting struct {
-	name  string
-	get   func(c *Core) string
-	valid func(value string) bool
-	text  bool
-	set   func(c *Core, value string)
-}
-
-// settings are those of K-2.11, in the order of replies.
-var settings = [...]setting{
-	{"resolve-hostnames", func(c *Core) string { return yesNo(c.resolveHostnames) }, isYesNo, false,
-		func(c *Core, v string) { c.resolveHostnames = equalFold(v, "yes") }},
-	{"announce-hostnames", func(c *Core) string { return yesNo(c.announceHostnames) }, isYesNo, false,
-		func(c *Core, v string) { c.announceNames(equalFold(v, "yes")) }},
-	{"announce-ip", func(c *Core) string { return c.announceIP }, cmdargs.IsAnnounceIP, true,
-		(*Core).setAnnounceIP},
-	{"announce-port", func(c *Core) string { return itoa(c.announcePort) }, cmdargs.IsAnnouncePort, false,
-		func(c *Core, v string) {
-			n, _ := resp.ParseInt(v)
-			c.announcePort = int(n)
-		}},
-	{"sentinel-user", func(c *Core) string { return c.peerUser }, nil, true,
-		func(c *Core, v string) { c.peerUser = v }},
-	{"sentinel-pass", func(c *Core) string { return c.peerPass.Reveal() }, nil, true,
-		func(c *Core, v string) { c.peerPass = conf.NewSecret(v) }},
-	{"loglevel", func(c *Core) string { return strings.ToLower(c.logLevel) }, cmdargs.IsLogLevel, false,
-		func(c *Core, v string) {
-			c.logLevel = strings.ToLower(v)
-			c.emit(SetLogLevel{Level: c.logLevel})
-		}},
-}
-
-func findSetting(name string) int {
-	return slices.IndexFunc(settings[:], func(s setting) bool { return equalFold(s.name, name) })
-}
 
 func yesNo(b bool) string {
 	if b {
@@ -60,7 +16,13 @@ func yesNo(b bool) string {
 	return "no"
 }
 
-func isYesNo(v string) bool { return equalFold(v, "yes") || equalFold(v, "no") }
+// settings returns the current values of SENTINEL CONFIG.
+func (c *Core) settings() cmdargs.Settings {
+	return cmdargs.Settings{
+		ResolveHostnames: c.resolveHostnames, AnnounceHostnames: c.announceHostnames, AnnounceIP: c.announceIP, AnnouncePort: c.announcePort,
+		SentinelUser: c.peerUser, SentinelPass: c.peerPass, LogLevel: c.logLevel,
+	}
+}
 
 // config reads or changes settings.
 //
@@ -68,68 +30,29 @@ func isYesNo(v string) bool { return equalFold(v, "yes") || equalFold(v, "no") }
 func (c *Core) config(in Request) {
 	switch verb := strings.ToLower(string(in.Args[2])); {
 	case verb == "get":
-		c.configGet(in)
+		c.reply(in.ID, c.settings().Get(in.Args[3:]))
 	case verb == "set" && len(in.Args) > 4:
 		c.configSet(in)
 	default:
-		c.refuse(in.ID, textOnlyConfig)
+		c.refuse(in.ID, cmdargs.ConfigUsage)
 	}
-}
-
-// configGet gives every key that matches a pattern once.
-func (c *Core) configGet(in Request) {
-	var out []resp.Value
-	var done [len(settings)]bool
-	for _, pattern := range in.Args[3:] {
-		for i, s := range settings {
-			if !done[i] && command.Glob(string(pattern), s.name, true) {
-				done[i] = true
-				out = append(out, resp.Str(s.name), resp.Str(s.get(c)))
-			}
-		}
-	}
-	c.reply(in.ID, resp.Pairs(out...))
 }
 
 // configSet checks all pairs, then applies all, with one write.
 func (c *Core) configSet(in Request) {
-	var chosen [len(settings)]bool
-	for i := 3; i < len(in.Args); i += 2 {
-		name := string(in.Args[i])
-		k := findSetting(name)
-		switch {
-		case k < 0:
-			c.refuse(in.ID, "ERR Invalid argument '"+cmdargs.Echo(name)+"' to SENTINEL CONFIG SET")
-			return
-		case chosen[k]:
-			c.refuse(in.ID, "ERR Duplicate argument '"+cmdargs.Echo(name)+"' to SENTINEL CONFIG SET")
-			return
-		case i+1 == len(in.Args):
-			c.refuse(in.ID, "ERR Missing argument '"+cmdargs.Echo(name)+"' value")
-			return
-		}
-		chosen[k] = true
-		value := string(in.Args[i+1])
-		switch s, file := settings[k], c.general.SecretFiles.Find(conf.SentinelPassFile, ""); {
-		case s.name == "sentinel-pass" && file != nil:
-			c.refuse(in.ID, overriddenBy(file))
-			return
-		case s.text && isBadText(value):
-			c.refuse(in.ID, textBadChar)
-			return
-		case s.valid != nil && !s.valid(value):
-			c.refuse(in.ID, "ERR Invalid value '"+cmdargs.Echo(value)+"' to SENTINEL CONFIG SET '"+cmdargs.Echo(name)+"'")
-			return
-		}
+	change, errorReply := c.settings().ParseSet(in.Args[3:], c.general.SecretFiles.Find(conf.SentinelPassFile, ""))
+	if errorReply != "" {
+		c.refuse(in.ID, errorReply)
+		return
 	}
-	if key, value := c.unloadable(in.Args); key != "" {
-		c.refuse(in.ID, "ERR Invalid value '"+cmdargs.Echo(value)+"' to SENTINEL CONFIG SET '"+cmdargs.Echo(key)+"'")
+	if errorReply := change.ErrorIfNamesSaved; errorReply != "" && c.savesHostNames(change.To.AnnounceHostnames) {
+		c.refuse(in.ID, errorReply)
 		return
 	}
 	user, pass, told := c.peerUser, c.peerPass, c.announced()
 	c.change()
-	for i := 3; i < len(in.Args); i += 2 {
-		settings[findSetting(string(in.Args[i]))].set(c, string(in.Args[i+1]))
+	for _, key := range change.Keys {
+		c.applySetting(key, change.To)
 	}
 	c.replySaved(in.ID)
 	if user != c.peerUser || pass != c.peerPass {
@@ -143,35 +66,34 @@ func (c *Core) configSet(in Request) {
 	}
 }
 
-// unloadable finds the pair of a CONFIG SET, all of them valid, that would leave
-// names in the file that are not to be resolved: such a file does not load.
-//
-// Rule: R-3, C-56.
-func (c *Core) unloadable(args [][]byte) (key, value string) {
-	resolve, announce := c.resolveHostnames, c.announceHostnames
-	for i := 3; i < len(args); i += 2 {
-		k, v := string(args[i]), string(args[i+1])
-		switch on := equalFold(v, "yes"); {
-		case equalFold(k, "resolve-hostnames"):
-			resolve = on
-		case equalFold(k, "announce-hostnames"):
-			announce = on
-		default:
-			continue
-		}
-		key, value = k, v
+// applySetting takes the value of one key from to.
+func (c *Core) applySetting(key cmdargs.Key, to cmdargs.Settings) {
+	switch key {
+	case cmdargs.ResolveHostnames:
+		c.resolveHostnames = to.ResolveHostnames
+	case cmdargs.AnnounceHostnames:
+		c.announceNames(to.AnnounceHostnames)
+	case cmdargs.AnnounceIP:
+		c.setAnnounceIP(to.AnnounceIP)
+	case cmdargs.AnnouncePort:
+		c.announcePort = to.AnnouncePort
+	case cmdargs.SentinelUser:
+		c.peerUser = to.SentinelUser
+	case cmdargs.SentinelPass:
+		c.peerPass = to.SentinelPass
+	case cmdargs.LogLevel:
+		c.logLevel = to.LogLevel
+		c.emit(SetLogLevel{Level: c.logLevel})
 	}
-	if key == "" || resolve {
-		return "", ""
-	}
+}
+
+// savesHostNames reports whether the file would contain a host name with that value of announce-hostnames.
+func (c *Core) savesHostNames(announce bool) bool {
 	named := false
 	for _, m := range c.masters {
 		m.eachInstance(func(i *instance) { named = named || !isLiteral(i.addr.Shown(announce)) })
 	}
-	if !named {
-		return "", ""
-	}
-	return key, value
+	return named
 }
 
 func (c *Core) setAnnounceIP(host string) {
@@ -228,31 +150,10 @@ func (c *Core) reloginPeers() {
 //
 // Rule: K-2.12.
 func (c *Core) debug(in Request) {
-	rest := in.Args[2:]
-	if len(rest) == 0 {
-		var out []resp.Value
-		for name, period := range c.params.All() {
-			out = append(out, resp.Str(name), resp.Str(itoa(int(ms(period)))))
-		}
-		c.reply(in.ID, resp.Pairs(out...))
-		return
+	c.reply(in.ID, cmdargs.Debug(&c.params, in.Args[2:]))
+	if len(in.Args) > 2 {
+		c.touchEverything()
 	}
-	defer c.touchEverything()
-	for ; len(rest) > 0; rest = rest[2:] {
-		name := string(rest[0])
-		period := c.params.Find(name)
-		if period == nil || len(rest) < 2 {
-			c.refuse(in.ID, "ERR Unknown option or number of arguments for SENTINEL DEBUG '"+cmdargs.Echo(name)+"'")
-			return
-		}
-		n, ok := resp.ParseInt(rest[1])
-		if !ok || n < 1 || n > conf.MaxNumber {
-			c.refuse(in.ID, "ERR Invalid argument '"+cmdargs.Echo(string(rest[1]))+"' for SENTINEL DEBUG '"+cmdargs.Echo(name)+"'")
-			return
-		}
-		*period = time.Duration(n) * time.Millisecond
-	}
-	c.reply(in.ID, resp.OK)
 }
 
 // touchEverything derives every deadline anew.

@@ -9,6 +9,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/internal/cmdargs"
 	"gosentinel/sentinel/internal/refusal"
 )
 
@@ -214,9 +215,9 @@ func TestConfigGet(t *testing.T) {
 // Rule: K-2.11, C-88, C-87, R-3.
 func TestConfigSetRefuses(t *testing.T) {
 	for _, tc := range []struct{ args, want string }{
-		{"set k", "-" + textOnlyConfig},
-		{"foo bar", "-" + textOnlyConfig},
-		{"a b c", "-" + textOnlyConfig},
+		{"set k", "-" + cmdargs.ConfigUsage},
+		{"foo bar", "-" + cmdargs.ConfigUsage},
+		{"a b c", "-" + cmdargs.ConfigUsage},
 		{"set nosuch 1", "-ERR Invalid argument 'nosuch' to SENTINEL CONFIG SET"},
 		{"set a b c", "-ERR Invalid argument 'a' to SENTINEL CONFIG SET"},
 		{"set Announce-port 70000", "-ERR Invalid value '70000' to SENTINEL CONFIG SET 'Announce-port'"},

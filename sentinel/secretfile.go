@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"gosentinel/conf"
-	"gosentinel/sentinel/internal/cmdargs"
 	"gosentinel/sentinel/internal/problems"
 )
 
@@ -86,9 +85,4 @@ func (c *Core) helloSecrets() []conf.Secret {
 		return f.Values
 	}
 	return c.general.HelloSecrets
-}
-
-// overriddenBy is the error for a command that sets a password which f provides.
-func overriddenBy(f *conf.SecretFile) string {
-	return "ERR This password comes from " + f.Setting + "; edit " + cmdargs.Echo(f.Path) + " instead"
 }

@@ -15,6 +15,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/testkit/tier"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/internal/cmdargs"
 	"gosentinel/sentinel/internal/refusal"
 )
 
@@ -122,9 +123,9 @@ func allSettable() []settable {
 			list = append(list, s)
 		}
 	}
-	for i := range settings {
-		if s := &settings[i]; s.name != "loglevel" { // a general directive
-			list = append(list, global(s.name))
+	for _, key := range cmdargs.Keys {
+		if key != cmdargs.LogLevel { // a general directive
+			list = append(list, global(string(key)))
 		}
 	}
 	return list
@@ -279,7 +280,7 @@ func TestNamesStayResolvable(t *testing.T) {
 	r = newRig(t, st)
 	r.do("sentinel", "monitor", "late", "late.example", "6379", "1")
 	require.Equal(t, "+OK", set(r, "resolve-hostnames", "no"))
-	require.Contains(t, told(r.step(Resolved{Host: "late.example", IPs: []string{"10.0.0.2"}})), "reply -"+textBadAddress+" *")
+	require.Contains(t, told(r.step(Resolved{Host: "late.example", IPs: []string{"10.0.0.2"}})), "reply -"+cmdargs.InvalidAddress+" *")
 	loads(r)
 }
 

@@ -16,16 +16,16 @@ func Echo(arg string) string {
 	return s
 }
 
-// IsAnnounceIP reports whether peers can parse a hello that carries v. The empty value unsets announce-ip.
-func IsAnnounceIP(v string) bool { return v == "" || conf.ValidHost(v) }
+// isAnnounceIP reports whether peers can parse a hello that carries v. The empty value unsets announce-ip.
+func isAnnounceIP(v string) bool { return v == "" || conf.ValidHost(v) }
 
-// IsAnnouncePort reports whether v is a port, or 0, which unsets announce-port.
-func IsAnnouncePort(v string) bool {
+// isAnnouncePort reports whether v is a port, or 0, which unsets announce-port.
+func isAnnouncePort(v string) bool {
 	n, ok := resp.ParseInt(v)
 	return ok && n >= 0 && n <= 65535
 }
 
-// IsLogLevel reports whether v is a value of loglevel.
-func IsLogLevel(v string) bool {
+// isLogLevel reports whether v is a value of loglevel.
+func isLogLevel(v string) bool {
 	return slices.Contains([]string{"debug", "verbose", "notice", "warning", "nothing"}, strings.ToLower(v))
 }

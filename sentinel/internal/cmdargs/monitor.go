@@ -1,0 +1,35 @@
+package cmdargs
+
+import (
+	"gosentinel/conf"
+	"gosentinel/internal/wire/resp"
+)
+
+// Error replies of SENTINEL MONITOR (K-2.8).
+const (
+	InvalidQuorum  = "ERR Invalid quorum"
+	QuorumTooLow   = "ERR Quorum must be 1 or greater."
+	PortNotNumber  = "ERR Invalid port"
+	PortOutOfRange = "ERR Invalid port number."
+	InvalidAddress = "ERR Invalid IP address or hostname specified"
+	InvalidName    = "ERR Invalid master name."
+	DuplicateName  = "ERR Duplicate master name."
+)
+
+// ParseMonitor parses the numbers of SENTINEL MONITOR. The caller checks the range of the port,
+// because an invalid address is reported first.
+//
+// Rule: K-2.8.
+func ParseMonitor(portArg, quorumArg []byte) (port int64, quorum int, errorReply string) {
+	size, sizeOK := resp.ParseInt(quorumArg)
+	port, portOK := resp.ParseInt(portArg)
+	switch {
+	case !sizeOK || size > conf.MaxNumber:
+		return 0, 0, InvalidQuorum
+	case !portOK:
+		return 0, 0, PortNotNumber
+	case size < 1:
+		return 0, 0, QuorumTooLow
+	}
+	return port, int(size), ""
+}
