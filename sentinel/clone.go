@@ -2,24 +2,11 @@ package sentinel
 
 import (
 	"bytes"
-	"fmt"
 	"maps"
 	"strconv"
-	"time"
 
 	"gosentinel/sentinel/event"
-	"gosentinel/sentinel/internal/problems"
 )
-
-// clone is what is known of another process that announces our run id, as it
-// does whose sentinel.conf is a copy of ours: both vote as one, and nobody can
-// hear both.
-type clone struct {
-	heardAt time.Duration // its last hello; never
-	since   time.Duration // of its first
-	toldAt  time.Duration // when the log was last told; never
-	lasts   bool
-}
 
 // hearOwn looks at a hello with our run id: one of ours, which every instance
 // sends back, says where we are.
@@ -31,17 +18,9 @@ func (c *Core) hearOwn(payload []byte) {
 	if c.isOurs(ip, port) {
 		return
 	}
-	k := &c.clone
-	k.heardAt = c.now.Mono
-	if !k.lasts {
-		k.lasts, k.since = true, c.now.Mono
+	if line := c.clone.Observe(c.now.Mono, c.myID, ip, port); line != "" {
+		c.logLine(event.LevelWarning, line)
 	}
-	if k.toldAt != never && c.now.Mono-k.toldAt < problems.RepeatAfter {
-		return
-	}
-	k.toldAt = c.now.Mono
-	c.logLine(event.LevelWarning, fmt.Sprintf("Another process announces this Sentinel's run ID %s from %q port %q, so the two count as one voter. Give it a different sentinel myid",
-		c.myID, ip[:min(len(ip), 64)], port[:min(len(port), 8)]))
 }
 
 // isOurs reports whether we announce ourselves so, or have lately.
@@ -84,10 +63,7 @@ func (c *Core) noteOwnIP(ip string) {
 //
 // Rule: B-932.
 func (c *Core) endClone() {
-	k := &c.clone
-	if !k.lasts || c.now.Mono-k.heardAt <= discoveryPeriods*c.params.PublishPeriod {
-		return
+	if line := c.clone.Expire(c.now.Mono, discoveryPeriods*c.params.PublishPeriod); line != "" {
+		c.logLine(event.LevelWarning, line)
 	}
-	k.lasts = false
-	c.logLine(event.LevelWarning, fmt.Sprintf("No other process announces this Sentinel's run ID now; the conflict lasted %d s", (k.heardAt-k.since)/time.Second))
 }

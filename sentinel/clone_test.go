@@ -36,7 +36,6 @@ func TestAnotherProcessWithOurRunIDIsTold(t *testing.T) {
 	}
 	w.pass(2 * time.Second)
 	require.Len(t, hello("10.8.8.8", 26379), 1)
-	require.False(t, w.c.clone.heardAt == never)
 	var over []string
 	for _, l := range told(w.wait(7 * time.Second)) {
 		if l[0] == '#' && l != "" {

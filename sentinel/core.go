@@ -13,6 +13,7 @@ import (
 	"gosentinel/sentinel/internal/hello"
 	"gosentinel/sentinel/internal/names"
 	"gosentinel/sentinel/internal/periods"
+	"gosentinel/sentinel/internal/problems"
 	"gosentinel/sentinel/status"
 )
 
@@ -40,7 +41,7 @@ type Core struct {
 	announcePort      int
 	movedAt           time.Duration   // when that changed; never
 	ownIPs            map[string]bool // that our connections have had
-	clone             clone
+	clone             problems.RunIDConflict
 	stamps            hello.Stamps
 	peerUser          string
 	peerPass          conf.Secret
@@ -126,7 +127,6 @@ func New(now Stamp, boot conf.State, seed uint64) (*Core, error) {
 		tiltState:         tiltState{lastTick: now.Mono, lateTick: never},
 		movedAt:           never,
 		ownIPs:            map[string]bool{},
-		clone:             clone{heardAt: never, toldAt: never},
 		disk:              disk.Tracker{BeganAt: never},
 		linkTable:         newLinkTable(),
 	}
