@@ -109,7 +109,7 @@ func (c *Core) publishView(m *master) {
 	m.view.seq = c.requiredSeq
 }
 
-// publishHeardView is show, for an address that a peer announces: it is durable there.
+// publishHeardView is publishView, for an address that a peer announces: it is durable there.
 //
 // Rule: E-40.
 func (c *Core) publishHeardView(m *master) {

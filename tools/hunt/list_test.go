@@ -218,7 +218,7 @@ var defects = []defect{
 		{"sentinel/emit.go", "c.emit(c.shown(m))", "c.emitNow(c.shown(m))"},
 	}},
 	{name: "its own configuration is shown early", rule: "I-10", edits: []edit{
-		{"sentinel/failover.go", "\tc.show(m)\n", "\tc.showHeard(m)\n"},
+		{"sentinel/failover.go", "\tc.publishView(m)\n", "\tc.publishHeardView(m)\n"},
 	}},
 	{name: "its own switch is told early", rule: "I-10", edits: []edit{
 		{"sentinel/failover_repoint.go", "c.recordAndSaySwitch(m, c.text(m.addr), c.text(to))", "c.saySwitchHeard(m, c.text(to))"},
