@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/wire/resp"
+	"gosentinel/quorum"
 )
 
 // quorumOf3 is a rig with a master that is down, one replica and two peers,
@@ -271,4 +272,9 @@ func TestStartWaitsForWhatIsNotHeard(t *testing.T) {
 	require.True(t, m.node.queued, "looked at again")
 	p.link.voteReplyGateOpened = since + time.Hour
 	require.Equal(t, m.timing(r.c).Limit(), start())
+}
+
+// opinion is a peer's reply to IS-MASTER-DOWN-BY-ADDR, which may be malformed.
+func opinion(down int64, leader string, epoch quorum.Epoch) resp.Value {
+	return resp.List(resp.Int(down), resp.Str(leader), resp.Int(epoch.Wire()))
 }

@@ -1,6 +1,9 @@
 package sentinel
 
-import "gosentinel/quorum"
+import (
+	"gosentinel/quorum"
+	"gosentinel/sentinel/internal/peermsg"
+)
 
 // voteGates tracks the peers whose vote requests are delayed behind a reply that waits for a write.
 type voteGates struct {
@@ -14,11 +17,8 @@ type voteGates struct {
 func (c *Core) answerVoteRequest(v voteRequest) {
 	m := v.of
 	c.vote(m, v.epoch, quorum.RunID(v.candidate))
-	vote := string(m.ballot.Vote)
-	if vote == "" {
-		vote = "*"
-	}
-	c.emit(Respond{ID: v.id, Value: opinion(c.seesDown(m), vote, m.ballot.Epoch)})
+	opinion := peermsg.Opinion{IsDown: c.seesDown(m), Leader: m.ballot.Vote, Epoch: m.ballot.Epoch}
+	c.emit(Respond{ID: v.id, Value: opinion.Reply()})
 	p := m.asker(v.client, v.candidate)
 	// What the peer asks behind this answer reaches us only when the answer leaves:
 	// a request for our vote may already be on its way.

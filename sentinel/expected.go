@@ -16,6 +16,7 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/internal/peermsg"
 )
 
 // This file gathers the facts for package roster, which applies expected-sentinels and expected-replicas.
@@ -54,15 +55,15 @@ func (c *Core) askPeerList(p *peer) {
 }
 
 func (c *Core) peerListReply(p *peer, v resp.Value, askedAt time.Duration) {
-	list, isList := readList(v)
+	list, isList := peermsg.ParseList(v)
 	p.roster = peerRoster{isDenied: v.Kind == resp.Error && strings.HasPrefix(v.Str, "NOPERM"), askedAt: askedAt}
 	if !isList {
 		return
 	}
 	p.roster.on = p.link.cmd.id
 	for _, entry := range list {
-		if !entry.down {
-			p.roster.reaches = append(p.roster.reaches, entry.runID)
+		if !entry.IsDown {
+			p.roster.reaches = append(p.roster.reaches, entry.RunID)
 		}
 	}
 	c.touch(&p.of.node)

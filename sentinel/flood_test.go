@@ -13,6 +13,7 @@ import (
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/hello"
 	"gosentinel/sentinel/internal/names"
+	"gosentinel/sentinel/internal/peermsg"
 	"gosentinel/sentinel/internal/scripts"
 )
 
@@ -185,7 +186,7 @@ func TestInfoTextIsBounded(t *testing.T) {
 
 // Rule: B-322, S2.7: who is voted for is a run id, or no answer at all.
 func TestVoteRepliesAreBounded(t *testing.T) {
-	for _, id := range []string{"", strings.Repeat("v", maxCandidate+1), strings.Repeat("v", 1<<20), "a b", "a\r\n+switch-master x", "a\x1b[2J"} {
+	for _, id := range []string{"", strings.Repeat("v", peermsg.MaxLeaderBytes+1), strings.Repeat("v", 1<<20), "a b", "a\r\n+switch-master x", "a\x1b[2J"} {
 		w := newWires(t, down(around(watched("mm", "10.0.0.1", 6379, 2), 0, 1), time.Second))
 		w.pass(tickEvery)
 		w.up(6379, false)

@@ -11,6 +11,7 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/sentinel/internal/cmdargs"
 	"gosentinel/sentinel/internal/lease"
+	"gosentinel/sentinel/internal/peermsg"
 	"gosentinel/sentinel/internal/refusal"
 )
 
@@ -262,7 +263,7 @@ func (c *Core) postponeVote(v voteRequest) bool {
 	}
 	l := c.ensureLeases(m)
 	if len(l.votes) == maxVotesWaiting {
-		c.emitNow(Respond{ID: v.id, Value: opinion(0, "*", 0)})
+		c.emitNow(Respond{ID: v.id, Value: peermsg.Opinion{}.Reply()})
 		return true
 	}
 	l.votes = append(l.votes, v)
@@ -311,7 +312,7 @@ func (l *leases) over(c *Core, m *master) {
 	l.votes = nil
 	for _, v := range votes {
 		if v.of != m { // it is watched no more
-			c.emitNow(Respond{ID: v.id, Value: opinion(0, "*", 0)})
+			c.emitNow(Respond{ID: v.id, Value: peermsg.Opinion{}.Reply()})
 			continue
 		}
 		c.answerVoteRequest(v)

@@ -1,12 +1,11 @@
 package sentinel
 
 import (
-	"strings"
 	"time"
 
-	"gosentinel/conf"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/internal/peermsg"
 	"gosentinel/sentinel/internal/refusal"
 )
 
@@ -24,9 +23,6 @@ const (
 	// connects within its tick and a round trip, and asks us. It costs nothing
 	// where down-after is longer.
 	discoveryRest = 500 * time.Millisecond
-	// maxListed bounds the list that one peer may tell; who tells more, or knows
-	// more, waits the whole time.
-	maxListed = 128
 	// maxListAsks bounds how often one peer is asked, whose list did not name us
 	// or whose connection ended before it came.
 	maxListAsks = 4
@@ -38,7 +34,7 @@ type listing struct {
 	on    LinkID // it was asked for there
 	told  bool   // … and came, and we are in it
 	asks  int
-	named []listed
+	named []peermsg.Listed
 }
 
 // discovery tracks the search for the other Sentinels of a master.
@@ -53,12 +49,6 @@ type discovery struct {
 // Rule: E-6, E-18.
 func (p *peer) toldList() bool {
 	return p.connected() && p.link.identified && !p.mute() && p.list.told && p.list.on == p.link.cmd.id
-}
-
-// listed is one Sentinel in a list.
-type listed struct {
-	runID string
-	down  bool // SDOWN, as the one who lists it sees it
 }
 
 // discovering reports whether E-18's wait may still be on.
@@ -103,13 +93,13 @@ func (c *Core) askList(p *peer) {
 //
 // Rule: E-18.
 func (c *Core) listReply(p *peer, v resp.Value) {
-	list, ok := readList(v)
+	list, ok := peermsg.ParseList(v)
 	if !ok {
 		return
 	}
 	others := list[:0]
 	for _, n := range list {
-		if n.runID != c.myID {
+		if n.RunID != c.myID {
 			others = append(others, n)
 		}
 	}
@@ -118,36 +108,6 @@ func (c *Core) listReply(p *peer, v resp.Value) {
 		p.list.on = 0
 	}
 	c.touch(&p.of.node)
-}
-
-// readList reads a reply to SENTINEL SENTINELS.
-func readList(v resp.Value) ([]listed, bool) {
-	if v.Kind != resp.Array || len(v.Elems) > maxListed {
-		return nil, false
-	}
-	list := make([]listed, 0, len(v.Elems))
-	for _, e := range v.Elems {
-		if e.Kind == resp.Fields {
-			e = e.Unfold()
-		}
-		if e.Kind != resp.Array && e.Kind != resp.Map || len(e.Elems)%2 != 0 {
-			return nil, false
-		}
-		n := listed{}
-		for k := 0; k < len(e.Elems); k += 2 {
-			switch word := e.Elems[k+1].Str; e.Elems[k].Str {
-			case "runid":
-				n.runID = strings.Clone(word)
-			case "flags":
-				n.down = strings.Contains(word, "s_down")
-			}
-		}
-		if !conf.ValidRunID(n.runID) {
-			return nil, false
-		}
-		list = append(list, n)
-	}
-	return list, true
 }
 
 // discover notes whether discovery is closed.
@@ -171,7 +131,7 @@ func (c *Core) census(m *master) (all int, why refusal.Reason) {
 	switch {
 	case known == 1:
 		return 1, refusal.NoPeers
-	case known > maxListed:
+	case known > peermsg.MaxListed:
 		return known, refusal.TooManyPeers
 	}
 	ids := make(map[string]bool, known)
@@ -185,14 +145,14 @@ func (c *Core) census(m *master) (all int, why refusal.Reason) {
 		for _, n := range p.list.named {
 			// Who is down there may be just the one that RESET was to forget, so it keeps nobody
 			// waiting (E-18).
-			if !n.down && !ids[n.runID] {
-				return known, refusal.UndiscoveredPeer{Peer: shortID(p.runID), Reported: shortID(n.runID)}
+			if !n.IsDown && !ids[n.RunID] {
+				return known, refusal.UndiscoveredPeer{Peer: shortID(p.runID), Reported: shortID(n.RunID)}
 			}
 		}
 	}
 	for _, p := range m.peers {
 		for _, n := range p.list.named {
-			ids[n.runID] = true // those that are down where they are known
+			ids[n.RunID] = true // those that are down where they are known
 		}
 	}
 	all = len(ids) + 1

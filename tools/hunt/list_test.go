@@ -33,7 +33,7 @@ var defects = []defect{
 	case ask.Epoch <= b.Epoch:`},
 	}},
 	{name: "reply early", rule: "I-2|I-10", edits: []edit{
-		{"sentinel/elect_gate.go", "c.emit(Respond{ID: v.id, Value: opinion(c.seesDown(m), vote,", "c.emitNow(Respond{ID: v.id, Value: opinion(c.seesDown(m), vote,"},
+		{"sentinel/elect_gate.go", "c.emit(Respond{ID: v.id, Value: opinion.Reply()", "c.emitNow(Respond{ID: v.id, Value: opinion.Reply()"},
 	}},
 	{name: "forget leader epoch", rule: "I-2|I-4", edits: []edit{
 		{"sentinel/elect_epoch.go", "quorum.Restore(c.now.Mono, quorum.Epoch(f.LeaderEpoch), f.LeaderEpoch > f.ConfigEpoch)", "quorum.Restore(c.now.Mono, quorum.Epoch(f.ConfigEpoch), false)"},
