@@ -5,6 +5,7 @@ import (
 
 	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/internal/resptable"
 )
 
 // What one Look may have to go through: who has the core in hand meanwhile keeps
@@ -18,7 +19,7 @@ const (
 // command each: they give the text with the reply, nil if the request has to be
 // stepped. It comes to them by value, so that nothing is allocated.
 type look struct {
-	table
+	resptable.Table
 	c    *Core
 	at   time.Duration
 	args [][]byte
@@ -44,7 +45,7 @@ func (c *Core) Look(dst []byte, now Stamp, cmd *command.Command, args [][]byte, 
 	if h.look == nil || c.seq > c.durableSeq || c.dying || now.Mono-c.lastTick > tickEvery+stallMin {
 		return dst, false
 	}
-	if text := h.look(look{table{text: dst, proto: proto}, c, max(now.Mono, c.now.Mono), args}); text != nil {
+	if text := h.look(look{resptable.Table{Text: dst, Proto: proto}, c, max(now.Mono, c.now.Mono), args}); text != nil {
 		return text, true
 	}
 	return dst, false
@@ -55,68 +56,68 @@ func (l look) masters() []byte {
 		return nil
 	}
 	l.printer().masters()
-	return l.text
+	return l.Text
 }
 
 func (l look) master() []byte {
 	if m := l.named(); m != nil {
 		l.printer().master(m)
 	}
-	return l.text
+	return l.Text
 }
 
 func (l look) replicas() []byte {
 	m := l.named()
 	if m == nil {
-		return l.text
+		return l.Text
 	}
 	if !l.list(m.announced(l.at)) {
 		return nil
 	}
 	l.printer().replicas(m)
-	return l.text
+	return l.Text
 }
 
 func (l look) peers() []byte {
 	m := l.named()
 	if m == nil {
-		return l.text
+		return l.Text
 	}
 	if !l.list(len(m.listedPeers(l.at))) {
 		return nil
 	}
 	l.printer().peers(m)
-	return l.text
+	return l.Text
 }
 
 func (l look) quorum() []byte {
 	if m := l.named(); m != nil {
-		l.value(l.c.quorumReply(m))
+		l.Value(l.c.quorumReply(m))
 	}
-	return l.text
+	return l.Text
 }
 
 func (l look) myID() []byte {
-	l.value(resp.Str(l.c.myID))
-	return l.text
+	l.Value(resp.Str(l.c.myID))
+	return l.Text
 }
 
 func (l look) role() []byte {
 	if len(l.c.masters) > lookLines {
 		return nil
 	}
-	l.value(l.c.roleReply())
-	return l.text
+	l.Value(l.c.roleReply())
+	return l.Text
 }
 
 // printer writes rows into the reply.
-func (l *look) printer() printer { return printer{&l.table, l.c, l.at} }
+func (l *look) printer() printer { return printer{&l.Table, l.c, l.at} }
 
 // named is the master that argument 2 names; nil after the error was answered.
 func (l *look) named() *master {
 	m := l.c.byName[string(l.args[2])]
 	if m == nil {
-		l.value(resp.Err(textNoMaster))
+		l.Value(resp.Err(textNoMaster))
 	}
 	return m
 }
@@ -126,7 +127,7 @@ func (l *look) list(n int) bool {
 	if n > lookRows {
 		return false
 	}
-	l.arrayHeader(n)
+	l.ArrayHeader(n)
 	return true
 }
 
@@ -148,12 +149,12 @@ func (l look) info() []byte {
 	}
 	const room = len("$2147483647\r\n")
 	var header [room]byte
-	start := len(l.text)
-	l.text = append(l.text, header[:]...)
-	l.text = l.c.infoSection(l.text, l.at)
-	size := len(l.text) - start - room
+	start := len(l.Text)
+	l.Text = append(l.Text, header[:]...)
+	l.Text = l.c.infoSection(l.Text, l.at)
+	size := len(l.Text) - start - room
 	head := resp.AppendHeader(header[:0], '$', int64(size))
-	copy(l.text[start:], head)
-	copy(l.text[start+len(head):], l.text[start+room:])
-	return append(l.text[:start+len(head)+size], '\r', '\n')
+	copy(l.Text[start:], head)
+	copy(l.Text[start+len(head):], l.Text[start+room:])
+	return append(l.Text[:start+len(head)+size], '\r', '\n')
 }

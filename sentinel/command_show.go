@@ -9,11 +9,12 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/failovertext"
+	"gosentinel/sentinel/internal/resptable"
 )
 
 // printer writes instances as they are at one moment.
 type printer struct {
-	*table
+	*resptable.Table
 	c  *Core
 	at time.Duration
 }
@@ -27,7 +28,7 @@ func (c *Core) printer() printer { return printer{&c.table, c, c.now.Mono} }
 func (c *Core) showMasters(in Request) {
 	l := c.printer()
 	l.masters()
-	c.reply(in.ID, resp.List(l.maps()...))
+	c.reply(in.ID, resp.List(l.Maps()...))
 }
 
 func (l printer) masters() {
@@ -41,7 +42,7 @@ func (c *Core) showMaster(in Request) {
 	if m := c.masterOrRefuse(in); m != nil {
 		l := c.printer()
 		l.master(m)
-		c.reply(in.ID, l.maps()[0])
+		c.reply(in.ID, l.Maps()[0])
 	}
 }
 
@@ -70,46 +71,46 @@ func (c *Core) showThose(in Request, those func(printer, *master)) {
 	if m := c.masterOrRefuse(in); m != nil {
 		l := c.printer()
 		those(l, m)
-		c.reply(in.ID, resp.List(l.maps()...))
+		c.reply(in.ID, resp.List(l.Maps()...))
 	}
 }
 
 // common are 1 to 14 of K-2.1.
 func (t printer) common(i *instance) {
 	l, now, c := i.link, t.at, t.c
-	t.startRow()
-	t.str("name", i.name)
-	t.str("ip", i.addr.Shown(c.announceHostnames))
-	t.num("port", int64(i.addr.Port))
-	t.str("runid", i.runID)
+	t.StartRow()
+	t.Str("name", i.name)
+	t.Str("ip", i.addr.Shown(c.announceHostnames))
+	t.Int("port", int64(i.addr.Port))
+	t.Str("runid", i.runID)
 	var flags [128]byte
-	t.bytes("flags", t.flags(flags[:0], i))
-	t.num("link-pending-commands", int64(l.cmd.pending.len()+l.pub.pending.len()))
-	t.num("link-refcount", int64(len(l.users)))
+	t.Bytes("flags", t.flags(flags[:0], i))
+	t.Int("link-pending-commands", int64(l.cmd.pending.len()+l.pub.pending.len()))
+	t.Int("link-refcount", int64(len(l.users)))
 	if i.kind == kindMaster && i.of.failover.state != stateNone {
-		t.str("failover-state", i.of.failover.state.String())
+		t.Str("failover-state", i.of.failover.state.String())
 	}
 	unanswered := time.Duration(0)
 	if l.waits {
 		unanswered = now - l.pendingSince
 	}
-	t.num("last-ping-sent", ms(unanswered))
-	t.num("last-ok-ping-reply", ms(now-l.lastOK))
-	t.num("last-ping-reply", ms(now-l.lastReply))
+	t.Int("last-ping-sent", ms(unanswered))
+	t.Int("last-ok-ping-reply", ms(now-l.lastOK))
+	t.Int("last-ping-reply", ms(now-l.lastReply))
 	if i.sdown {
-		t.num("s-down-time", ms(now-i.sdownSince))
+		t.Int("s-down-time", ms(now-i.sdownSince))
 	}
 	if i.kind == kindMaster && i.of.odown {
-		t.num("o-down-time", ms(now-i.of.odownSince))
+		t.Int("o-down-time", ms(now-i.of.odownSince))
 	}
-	t.num("down-after-milliseconds", ms(i.of.options.DownAfter))
+	t.Int("down-after-milliseconds", ms(i.of.options.DownAfter))
 }
 
 // info are 15 to 17 of K-2.1.
 func (t printer) info(i *instance) {
-	t.num("info-refresh", i.infoAge(t.at))
-	t.str("role-reported", shownRole(i.role))
-	t.num("role-reported-time", ms(t.at-i.roleSince))
+	t.Int("info-refresh", i.infoAge(t.at))
+	t.Str("role-reported", shownRole(i.role))
+	t.Int("role-reported-time", ms(t.at-i.roleSince))
 }
 
 // infoAge is the age of the last INFO in milliseconds, 0 if there was none.
@@ -123,24 +124,24 @@ func (i *instance) infoAge(now time.Duration) int64 {
 func (t printer) master(m *master) {
 	t.common(&m.instance)
 	t.info(&m.instance)
-	t.epoch("config-epoch", m.configEpoch)
-	t.num("num-slaves", int64(len(m.listedReplicas(t.at))))
-	t.num("num-other-sentinels", int64(len(m.listedPeers(t.at))))
+	t.Epoch("config-epoch", m.configEpoch)
+	t.Int("num-slaves", int64(len(m.listedReplicas(t.at))))
+	t.Int("num-other-sentinels", int64(len(m.listedPeers(t.at))))
 	all := conf.AllOptions()
 	for i := range all {
 		if o := &all[i]; o.Shown {
-			t.option(o, &m.options)
+			t.Option(o, &m.options)
 		}
 	}
 	t.journal(&m.instance)
 	t.failback(m)
-	t.endRow()
+	t.EndRow()
 }
 
 func (t printer) replica(r *replica) {
 	t.common(&r.instance)
 	t.info(&r.instance)
-	t.num("master-link-down-time", ms(r.info.LinkDown))
+	t.Int("master-link-down-time", ms(r.info.LinkDown))
 	status, host := "err", "?"
 	if r.info.LinkUp {
 		status = "ok"
@@ -148,26 +149,26 @@ func (t printer) replica(r *replica) {
 	if r.info.MasterHost != "" {
 		host = r.info.MasterHost
 	}
-	t.str("master-link-status", status)
-	t.str("master-host", host)
-	t.num("master-port", int64(r.info.MasterPort))
-	t.num("slave-priority", int64(r.info.Priority))
-	t.num("slave-repl-offset", r.info.Offset)
-	t.str("replica-announced", "1")
+	t.Str("master-link-status", status)
+	t.Str("master-host", host)
+	t.Int("master-port", int64(r.info.MasterPort))
+	t.Int("slave-priority", int64(r.info.Priority))
+	t.Int("slave-repl-offset", r.info.Offset)
+	t.Str("replica-announced", "1")
 	t.journal(&r.instance)
-	t.endRow()
+	t.EndRow()
 }
 
 func (t printer) peer(p *peer) {
 	t.common(&p.instance)
-	t.num("last-hello-message", ms(t.at-p.heardAt))
+	t.Int("last-hello-message", ms(t.at-p.heardAt))
 	leader, epoch := p.voteAt(t.c, t.at)
 	if leader == "" {
 		leader = "?"
 	}
-	t.str("voted-leader", string(leader))
-	t.epoch("voted-leader-epoch", epoch)
-	t.endRow()
+	t.Str("voted-leader", string(leader))
+	t.Epoch("voted-leader-epoch", epoch)
+	t.EndRow()
 }
 
 // flags appends the names of the state of i.

@@ -63,7 +63,7 @@ func TestMasterFieldsWhenDownAndFailingOver(t *testing.T) {
 func (c *Core) rowOf(m *master) resp.Value {
 	l := c.printer()
 	l.master(m)
-	return l.maps()[0]
+	return l.Maps()[0]
 }
 
 func (c *Core) infoText() string { return string(c.infoSection(nil, c.now.Mono)) }

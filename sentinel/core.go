@@ -14,6 +14,7 @@ import (
 	"gosentinel/sentinel/internal/names"
 	"gosentinel/sentinel/internal/periods"
 	"gosentinel/sentinel/internal/problems"
+	"gosentinel/sentinel/internal/resptable"
 	"gosentinel/sentinel/status"
 )
 
@@ -89,8 +90,8 @@ type Core struct {
 	badHello     badHellos
 	counts       status.Counts // but for those that are kept elsewhere, see Vitals
 
-	out   []Effect // of this step, behind room for its Persist; its memory is used again
-	table table    // room for the next listing
+	out   []Effect        // of this step, behind room for its Persist; its memory is used again
+	table resptable.Table // room for the next listing
 }
 
 // scheduler decides which nodes act in a step.

@@ -264,15 +264,15 @@ func (t printer) failback(m *master) {
 	if m.options.FailbackAfter == 0 {
 		return
 	}
-	t.epoch(failbackHoldField, quorum.Epoch(m.failbackHold().Epoch))
-	t.num(failbackAttemptsField, int64(m.failback.attempts))
-	t.epoch(failbackEpochField, m.failback.epoch)
-	t.str(failbackHoldWordField, m.options.FailbackHold)
+	t.Epoch(failbackHoldField, quorum.Epoch(m.failbackHold().Epoch))
+	t.Int(failbackAttemptsField, int64(m.failback.attempts))
+	t.Epoch(failbackEpochField, m.failback.epoch)
+	t.Str(failbackHoldWordField, m.options.FailbackHold)
 	// A peer that has restarted does not know the version of a server that is down.
 	if target := t.c.failbackTarget(m); target != nil && !target.isNewerThanAnother() {
-		t.str(failbackTargetField, target.runID)
+		t.Str(failbackTargetField, target.runID)
 	} else if t.c.cannotRank(m) {
-		t.str(failbackTargetField, targetUnknown)
+		t.Str(failbackTargetField, targetUnknown)
 	}
 }
 

@@ -326,7 +326,7 @@ func (c *Core) showFindings(in Request) {
 			l.finding(f, since)
 		}
 	}
-	c.reply(in.ID, resp.List(l.maps()...))
+	c.reply(in.ID, resp.List(l.Maps()...))
 }
 
 // finding is a row of SENTINEL FINDINGS.
@@ -339,16 +339,16 @@ func (t printer) finding(f diagnose.Finding, since time.Duration) {
 	case public.Address != "":
 		instance = t.c.describeSubject(f.Subject)
 	}
-	t.startRow()
-	t.str("code", public.Code)
-	t.str("level", public.Level)
-	t.str("master", public.Master)
-	t.str("instance", instance)
-	t.num("since-ms", ms(since))
-	t.str("text", public.Text)
-	t.str("server", public.Server)
-	t.str("step", public.Step)
-	t.endRow()
+	t.StartRow()
+	t.Str("code", public.Code)
+	t.Str("level", public.Level)
+	t.Str("master", public.Master)
+	t.Str("instance", instance)
+	t.Int("since-ms", ms(since))
+	t.Str("text", public.Text)
+	t.Str("server", public.Server)
+	t.Str("step", public.Step)
+	t.EndRow()
 }
 
 // describeSubject formats a replica or a peer as instance.describe does.

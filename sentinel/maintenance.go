@@ -341,21 +341,21 @@ func (c *Core) showMaintenance(id ReqID, m *master) {
 		acknowledged = 0
 	}
 	t := c.printer()
-	t.startRow()
-	t.str("maintenance", yesNo(on))
-	t.num("remaining-ms", max(0, ms(m.maintained-c.now.Mono)))
-	t.num("since-ms", since)
-	t.str("by", said.By)
-	t.num("sentinels", int64(known))
-	t.num("voters", int64(m.voters()))
-	t.str("effective", yesNo(c.maintenanceEffective(m)))
-	t.num("acknowledged", int64(acknowledged))
-	t.str("unacknowledged", strings.Join(missing, ". "))
+	t.StartRow()
+	t.Str("maintenance", yesNo(on))
+	t.Int("remaining-ms", max(0, ms(m.maintained-c.now.Mono)))
+	t.Int("since-ms", since)
+	t.Str("by", said.By)
+	t.Int("sentinels", int64(known))
+	t.Int("voters", int64(m.voters()))
+	t.Str("effective", yesNo(c.maintenanceEffective(m)))
+	t.Int("acknowledged", int64(acknowledged))
+	t.Str("unacknowledged", strings.Join(missing, ". "))
 	if c.restartErasesData(m) {
-		t.str("restart-erases-data", "yes")
+		t.Str("restart-erases-data", "yes")
 	}
-	t.endRow()
-	c.reply(id, t.maps()[0])
+	t.EndRow()
+	c.reply(id, t.Maps()[0])
 }
 
 // restartErasesData reports whether the master would return empty from a restart during maintenance,

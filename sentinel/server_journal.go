@@ -28,7 +28,7 @@ func (m *master) recordJournal(addr replication.Addr, summary string) {
 func (t printer) journal(i *instance) {
 	for _, j := range i.of.journals {
 		if j.addr.Same(i.addr) {
-			t.str(timeline.SummaryField, j.summary)
+			t.Str(timeline.SummaryField, j.summary)
 			return
 		}
 	}
