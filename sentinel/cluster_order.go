@@ -71,7 +71,9 @@ func (c *Core) orderNode(m *master, r *replica) bool {
 	c.mustLead(&r.instance)
 	c.logLine(event.LevelWarning, "Shard '"+m.name+"': "+strings.TrimSpace("CLUSTER FAILOVER "+d.Act.String())+" to "+r.name+": "+d.Because)
 	c.sendNow(&r.link.cmd, pending{is: sendClusterOrder, inst: &r.instance}, cmd)
-	c.reportNodeOrder(m, r, cmd[2:]...)
+	if m.openReport != nil {
+		m.openReport.ClusterFailoverSent(c.now.Mono, r.name, cmd[2:]...)
+	}
 	f.notePromotionSent()
 	f.tookOver = d.Act == cluster.TakeOver
 	if f.tookOver {

@@ -11,6 +11,11 @@ import (
 	"gosentinel/sentinel/status"
 )
 
+// HasCluster reports whether a Redis Cluster of that name is monitored.
+//
+// Rule: CL-6.
+func (c *Core) HasCluster(name string) bool { return c.clusterNamed(name) != nil }
+
 // ClusterOverviews gives some clusters in figures: at most n, from the one at an index on.
 // It changes nothing.
 //

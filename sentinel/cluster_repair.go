@@ -12,6 +12,7 @@ import (
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/cmdargs"
+	"gosentinel/sentinel/internal/outage"
 	"gosentinel/sentinel/internal/problems"
 )
 
@@ -125,7 +126,7 @@ func (c *Core) restoreRole(rc *redisCluster) {
 	}
 	x.moved, x.movedAt = what, now
 	c.logCoded(event.LevelNotice, event.Event{Code: event.LogRoleRestore, Master: m.name, Instance: moves[0].To}, what)
-	c.openReport(m, "failback") // start would give the cause "manual", although no client has asked
+	c.openReport(m, outage.CauseFailback) // start would give the cause "manual", although no client has asked
 	c.startManual(m, want)
 }
 

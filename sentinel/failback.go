@@ -15,6 +15,7 @@ import (
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/failovertext"
 	"gosentinel/sentinel/internal/hello"
+	"gosentinel/sentinel/internal/outage"
 	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
 )
@@ -195,7 +196,7 @@ func (c *Core) startFailback(p *preparation, obstacle refusal.Reason) {
 		fmt.Sprintf("Starting a failback of '%s' to %s, which ranks above the master by %s", m.name, target.name, by))
 	p.useUsualTimeout(target)
 	c.startRequested(m, p.want)
-	m.openReport.Cause = "failback"
+	m.openReport.SetCause(outage.CauseFailback)
 }
 
 func (m *master) failbackHold() failback.Hold { return failback.ParseHold(m.options.FailbackHold) }

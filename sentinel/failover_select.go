@@ -252,7 +252,9 @@ func (c *Core) restoreMaster(m *master, d *decision) {
 	c.logLine(event.LevelWarning, m.describe(c)+" has the best copy of the data but is a replica without a working master: restoring it as the master")
 	m.reinstated = true
 	c.sendAlone(&m.instance, replication.Addr{})
-	c.mark(m, "ordered", us, "%s has the best copy, and was given the master role", c.replicaName(m.addr))
+	if m.openReport != nil {
+		m.openReport.MasterRoleRestored(c.now.Mono, c.replicaName(m.addr))
+	}
 	c.event(event.FailoverEnd, &m.instance, "")
 	c.attemptFailed(m, m.timing(c).AttemptPause()) // the outage lasts until the master reports its role
 }

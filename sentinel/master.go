@@ -9,6 +9,7 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/hello"
+	"gosentinel/sentinel/internal/outage"
 	"gosentinel/sentinel/internal/ratelimit"
 	"gosentinel/sentinel/status"
 )
@@ -53,9 +54,9 @@ type master struct {
 	failovers     status.FailoverCounts
 	findings      findings
 	sync          syncState
-	openReport    *openReport   // of an outage or a change under way; nil = none
-	leases        *leases       // those under its name; nil = nobody has asked for any
-	proxiedUntil  time.Duration // until when it counts as having proxies (P-29); 0 = no proxy is known
+	openReport    *outage.Report // of an outage or a change under way; nil = none
+	leases        *leases        // those under its name; nil = nobody has asked for any
+	proxiedUntil  time.Duration  // until when it counts as having proxies (P-29); 0 = no proxy is known
 	fleet         proxyFleet
 	told          ratelimit.Bucket // for configurations that hellos tell
 	answers       ratelimit.Bucket // for answers to hellos of older ones, on channels

@@ -50,7 +50,7 @@ func (c *Core) overview(m *master) status.Overview {
 		MaintenanceIneffective: c.inMaintenance(m) && !c.maintenanceEffective(m),
 		SDown:                  m.sdown, ODown: m.odown, Failing: m.failover.state != stateNone, OKSentinels: 1, LeaderEpoch: uint64(m.ballot.Epoch),
 		DownAfterMS: ms(m.options.DownAfter), TimeoutMS: ms(m.options.FailoverTimeout), ParallelSyncs: m.options.ParallelSyncs,
-		RTTMicros: micros(m.link.rtt), Addr: m.current().WithAlias(""), Voters: m.voters(),
+		RTTMicros: m.link.rtt.Microseconds(), Addr: m.current().WithAlias(""), Voters: m.voters(),
 	}
 	if m.shard != nil {
 		o.Cluster = m.familyName()

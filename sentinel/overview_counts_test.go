@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/sentinel/internal/outage"
 	"gosentinel/sentinel/status"
 )
 
@@ -57,7 +58,7 @@ func TestFailedPromotionCountsWhileTheMasterIsDown(t *testing.T) {
 func TestFirstElectionOfANewGroupIsNoFailedFailover(t *testing.T) {
 	w := alone(t, 1)
 	m := w.c.masters[0]
-	m.openReport.Startup = true
+	m.openReport = outage.Open(w.c.now.Mono, outage.Start{IsStartup: true})
 	w.c.noGoodReplica(m)
 	require.Zero(t, w.c.overview(m).Failovers)
 }

@@ -1,0 +1,261 @@
+package sentinel
+
+import (
+	"gosentinel/quorum"
+	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/outage"
+	"gosentinel/sentinel/internal/refusal"
+	"gosentinel/sentinel/status"
+)
+
+// This file passes what happens to a master to its open outage.Report, and emits the report to be
+// stored. No failover decision depends on it.
+//
+// Rule: O-36 to O-39.
+
+// attemptCauses has the report's cause for each kind of failover.
+var attemptCauses = [...]string{
+	automatic: outage.CauseDown, byHand: outage.CauseManual, coordinated: outage.CauseCoordinated,
+	ofDispute: outage.CauseRepair, ofHandover: outage.CauseRepair,
+}
+
+// report records an event of m. It runs before the later events of the same step.
+func (c *Core) report(t event.Type, e *event.Event, m *master) {
+	switch t {
+	case event.SDown:
+		if e.Kind == kindMaster.String() {
+			evidence, _ := c.hostEvidence(m)
+			c.openReport(m, outage.CauseDown).SDown(c.now.Mono, outage.Down{Cause: c.downCause(m), Evidence: evidence, Unresponsive: m.link.silence(c)})
+		}
+	case event.VoteForLeader:
+		c.reportVote(m, e)
+	case event.TryFailover:
+		x := c.openReport(m, attemptCauses[m.failover.kind])
+		x.EndHold(c.now.Mono)
+		x.AttemptStarted(m.changesMembers())
+	case event.SwitchMaster, event.SwitchMasterHeard:
+		c.reportSwitch(m, e.Instance, t == event.SwitchMaster)
+	default:
+		if m.openReport != nil {
+			c.reportProgress(t, e, m)
+		}
+	}
+}
+
+// reportProgress records an event that matters only while m has an open report.
+func (c *Core) reportProgress(t event.Type, e *event.Event, m *master) {
+	x, now := m.openReport, c.now.Mono
+	switch t {
+	case event.ODown:
+		x.ODown(now, c.agreeing(m), m.voters(), m.options.Quorum)
+	case event.ElectedLeader:
+		x.Elected(now, m.votes(), m.failover.voters, m.need())
+	case event.SelectedSlave:
+		// There was no choice to make if the cluster has already promoted that node.
+		if r := c.successor(m); r == nil || r.name != e.Instance || !c.creditCluster(m, r) {
+			x.Selected(now, e.Instance, c.standings(m))
+		}
+	case event.FailoverStateWaitPromotion:
+		if !m.failover.promoted.isNode() { // a cluster node gets CLUSTER FAILOVER or no command
+			x.PromotionSent(now, e.Instance)
+		}
+	case event.PromotedSlave:
+		r := m.failover.promoted
+		x.Promoted(now, outage.Promotion{
+			Address: e.Instance, Epoch: uint64(m.configEpoch), LacksReplica: r != nil && r.info.MinReplicas && r.info.GoodReplicas == 0,
+			IsSynchronous: m.synchronous(), SyncReplicas: m.sync.record.Replicas,
+		})
+	case event.SlaveReconfSent:
+		x.ReconfSent(now, e.Instance)
+	case event.SlaveReconfDone:
+		x.ReconfDone(now, e.Instance)
+		// followers does not count the replica of this event yet.
+		if done, _ := m.followers(); !m.synchronous() || done+1 >= m.sync.record.Replicas {
+			x.EnoughReplicas(now)
+		}
+	case event.FailoverEnd, event.FailoverEndForTimeout:
+		x.Reconfigured(now)
+	case event.FailoverAbortNotElected:
+		c.reportAbort(m, outage.NotElected)
+	case event.FailoverAbortNoGoodSlave:
+		c.reportAbort(m, outage.NoGoodReplica)
+	case event.FailoverAbortSlaveTimeout:
+		c.reportAbort(m, outage.PromotionTimeout)
+	case event.SDownEnd, event.ODownEnd:
+		if e.Kind == kindMaster.String() && m.failover.state == stateNone && !m.sdown {
+			c.reportRecovery(m)
+		}
+	case event.ResetMaster, event.MonitorEnd:
+		c.closeReport(m, outage.Removed)
+	}
+}
+
+// openReport returns m's open report, and opens one if there is none.
+func (c *Core) openReport(m *master, cause string) *outage.Report {
+	if m.openReport != nil {
+		m.openReport.RefineCause(cause)
+		return m.openReport
+	}
+	m.openReport = outage.Open(c.now.Mono, outage.Start{
+		Wall: status.Moment(c.now.Wall), SentinelID: shortID(c.myID), Master: m.name, Address: c.replicaName(m.addr), Cause: cause,
+		IsSynchronous: m.synchronous(), IsStartup: c.isJoining(m),
+		MayChangeMembers: (m.wantsSync() || m.peerWantsSync()) && m.disputed == never,
+	})
+	return m.openReport
+}
+
+// closeReport ends m's report, if one is open, and emits it.
+func (c *Core) closeReport(m *master, result outage.Result) {
+	x := m.openReport
+	if x == nil {
+		return
+	}
+	m.openReport = nil
+	x.Close(c.now.Mono, result)
+	if !x.IsMemberChange() {
+		c.emit(KeepReport{x.Snapshot()})
+	}
+}
+
+// reportHold records when the automatic failover of m goes on hold and when it is released.
+func (c *Core) reportHold(m *master) {
+	x, now := m.openReport, c.now.Mono
+	if x == nil {
+		return
+	}
+	until := never
+	if m.odown && !c.onlyFollows(m) {
+		until = c.heldUntil(m)
+	}
+	switch {
+	case until <= now:
+		x.EndHold(now)
+	case x.IsHeld():
+		x.MoveHold(until)
+	case m.shard != nil && !c.inMaintenance(m) && now < c.clusterHold(m):
+		// The exact reason changes from moment to moment.
+		x.StartHold(now, until, outage.WaitingForCluster)
+	default:
+		x.StartHold(now, until, refusal.Text(c.heldBy(m)))
+	}
+}
+
+// reportVote records this Sentinel's vote.
+func (c *Core) reportVote(m *master, e *event.Event) {
+	x := c.openReport(m, outage.CauseLearnt)
+	isClusterSwitch := c.creditCluster(m, c.successor(m))
+	if e.RunID == c.myID {
+		x.VotedForSelf(c.now.Mono, e.Epoch)
+	} else {
+		x.VotedFor(c.now.Mono, c.candidateName(m, quorum.RunID(e.RunID)), e.Epoch)
+		if m.shard != nil && !isClusterSwitch {
+			x.PeerMayPromote()
+		}
+	}
+	if x.ClaimFirstStore() {
+		c.emit(KeepReport{x.Snapshot()})
+	}
+}
+
+// creditCluster attributes the promotion of m's successor r, which may be nil, to the cluster if
+// that applies, and reports whether it does. m must have an open report.
+func (c *Core) creditCluster(m *master, r *replica) bool {
+	return r != nil && m.ofCluster() && m.openReport.CreditCluster(c.now.Mono, r.name)
+}
+
+// reportVoteReply records a peer's reply to this Sentinel's vote request.
+func (c *Core) reportVoteReply(m *master, p *peer, v quorum.VoteReply, epoch quorum.Epoch) {
+	if m.openReport == nil {
+		return
+	}
+	vote := status.CountedVote{Peer: c.replicaName(p.addr), RunID: p.runID, Kind: "original", Voice: v.String(), Epoch: uint64(epoch)}
+	if p.link.isGosentinel {
+		vote.Kind = "gosentinel"
+	}
+	m.openReport.VoteReply(c.now.Mono, vote)
+}
+
+// losses has the report's Loss for each log line that says that a promotion may lose data.
+var losses = map[event.LogCode]string{
+	event.LogSyncLossAccepted: status.LossAccepted, event.LogSyncColdStart: status.LossColdStart, event.LogBestCopyPromoted: status.LossBestCopy,
+}
+
+// reportLoss records a log line if it is in losses.
+//
+// Rule: O-122.
+func (c *Core) reportLoss(e *event.Event) {
+	if m, loss := c.byName[e.Master], losses[e.Code]; m != nil && loss != "" {
+		x := c.openReport(m, outage.CauseDown)
+		x.PossibleLoss(c.now.Mono, loss, e.Payload)
+		c.emit(KeepReport{x.Snapshot()})
+	}
+}
+
+// reportPeerConfig records that a peer announces the configuration that this Sentinel has created.
+func (c *Core) reportPeerConfig(m *master, p *peer, epoch quorum.Epoch) {
+	if x := m.openReport; x != nil && x.HasPromoted(uint64(epoch)) {
+		x.Announced(c.now.Mono, c.replicaName(p.addr))
+	}
+}
+
+// reportAbort records and counts a failed attempt of this Sentinel. The report stays open while the
+// master is down.
+//
+// Rule: O-24b.
+func (c *Core) reportAbort(m *master, result outage.Result) {
+	x, isManual := m.openReport, m.failover.kind.isManual()
+	x.Aborted(c.now.Mono, uint64(m.failover.epoch), result)
+	// Candidates compete during an outage, and to record a switch that the servers have made themselves.
+	// They routinely lose an election, and one of them then leads.
+	lostToPeer := result == outage.NotElected && (m.sdown || !isManual)
+	// The Sentinels of a new group can hold their first election before its servers have started.
+	isStartup := x.IsStartup() && !isManual
+	if !lostToPeer && !isStartup && !x.IsMemberChange() {
+		m.failovers.Failed++
+	}
+	if !m.sdown {
+		c.closeReport(m, result)
+	}
+}
+
+// reportSwitch ends m's report with a switch, and counts the switch.
+func (c *Core) reportSwitch(m *master, to string, isOwn bool) {
+	if c.isJoining(m) {
+		m.openReport = nil // an outage of the configured address was not one of the master
+		return
+	}
+	// This Sentinel's own switch has waited for the disk and is published only now. It already has a report.
+	if to == c.replicaName(m.addr) {
+		c.closeReport(m, outage.Superseded)
+		return
+	}
+	x := c.openReport(m, outage.CauseLearnt)
+	x.MasterSwitched(c.now.Mono, to, uint64(m.configEpoch), isOwn)
+	m.failovers.CountSwitch(x.Snapshot())
+	c.closeReport(m, outage.Switched)
+}
+
+// reportRecovery ends or discards the open report of a master that is responding again.
+func (c *Core) reportRecovery(m *master) {
+	if m.openReport.IsNegligible(c.now.Mono) {
+		m.openReport = nil
+		return
+	}
+	c.closeReport(m, outage.Recovered)
+}
+
+// reportConfirmed ends the report of an election that left a responsive master in place.
+func (c *Core) reportConfirmed(m *master) {
+	if x := m.openReport; x != nil && !m.sdown {
+		x.MasterConfirmed(c.now.Mono, uint64(m.configEpoch))
+		c.closeReport(m, outage.Confirmed)
+	}
+}
+
+// reportAbandoned ends the report of a vote that has had no outcome while the master is responsive.
+func (c *Core) reportAbandoned(m *master) {
+	x := m.openReport
+	if x != nil && !m.sdown && m.failover.state == stateNone && x.IsAbandoned(c.now.Mono, m.ballot.HeardAt()) {
+		c.closeReport(m, outage.Abandoned)
+	}
+}
