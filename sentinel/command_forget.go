@@ -8,6 +8,7 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/forwarding"
 	"gosentinel/sentinel/internal/refusal"
 )
 
@@ -22,10 +23,7 @@ import (
 const forgetQuiet = 30 * time.Second
 
 // Replies that a forwarding peer takes as an acknowledgement.
-const (
-	textNoReplica  = "ERR No such replica"
-	textNoSentinel = "ERR No such Sentinel"
-)
+const ()
 
 // forgetCommand is SENTINEL FORGET.
 func (c *Core) forgetCommand(in Request) {
@@ -63,7 +61,7 @@ func (c *Core) forgetReplica(in Request, host string, port []byte, force bool) {
 	}
 	switch {
 	case r == nil:
-		c.refuse(in.ID, textNoReplica)
+		c.refuse(in.ID, forwarding.NoSuchReplica)
 	case m.failover.state != stateNone:
 		c.refuse(in.ID, refusal.InProgress.String())
 	case !m.sdown && m.listed(r) != nil:
@@ -75,7 +73,7 @@ func (c *Core) forgetReplica(in Request, host string, port []byte, force bool) {
 		c.logLine(event.LevelNotice, "Replica "+r.name+" of '"+m.name+"' removed by SENTINEL FORGET")
 		c.removeReplica(m, r)
 		w := &ackWaiter{id: in.ID, saved: true, force: force}
-		c.forward(w, m, in, forwarded{kind: deliverForgetReplica, replica: r.addr})
+		c.forward(w, m, in, forwarding.Command{Kind: forwarding.ForgetReplica, Replica: r.addr})
 		c.awaitAcks(w)
 	}
 }
@@ -106,14 +104,14 @@ func (c *Core) forgetSentinel(in Request, id string, force bool) {
 		gone = append(gone, p)
 	}
 	if len(gone) == 0 {
-		c.refuse(in.ID, textNoSentinel)
+		c.refuse(in.ID, forwarding.NoSuchSentinel)
 		return
 	}
 	w := &ackWaiter{id: in.ID, saved: true, force: force}
 	for _, p := range gone {
 		c.logLine(event.LevelNotice, "Sentinel "+p.runID+" of '"+p.of.name+"' removed by SENTINEL FORGET")
 		c.removePeer(p)
-		c.forward(w, p.of, in, forwarded{kind: deliverForgetSentinel, runID: id})
+		c.forward(w, p.of, in, forwarding.Command{Kind: forwarding.ForgetSentinel, RunID: id})
 	}
 	c.awaitAcks(w)
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/sentinel/internal/forwarding"
 )
 
 // Rule: G-60.
@@ -34,7 +36,7 @@ func TestForgetReplica(t *testing.T) {
 	require.Equal(t, "-INPROG Failover already in progress", wire(r.c.finish()[0].Action.(Respond).Value))
 	m.failover.state = stateNone
 	r.do("sentinel", "forget", "mm", "replica", "10.0.0.2", "7000")
-	require.Contains(t, strings.Join(told(r.wait(ackTimeout)), "\n"),
+	require.Contains(t, strings.Join(told(r.wait(forwarding.AckTimeout)), "\n"),
 		"reply -ERR Applied on this Sentinel but not acknowledged by Sentinel bbbbbbbb at 10.0.0.3:26379: it has not replied")
 	require.Len(t, m.replicas, 1)
 	st, _ := r.c.Durable()

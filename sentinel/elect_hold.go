@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gosentinel/conf"
+	"gosentinel/sentinel/internal/forwarding"
 	"gosentinel/sentinel/internal/refusal"
 )
 
@@ -138,7 +139,7 @@ func (c *Core) acknowledge(in Request) {
 	c.acknowledgeLostWrites(m)
 	c.touch(&m.node)
 	w := &ackWaiter{id: in.ID}
-	c.forward(w, m, in, forwarded{kind: deliverAck})
+	c.forward(w, m, in, forwarding.Command{Kind: forwarding.Ack})
 	c.awaitAcks(w)
 }
 

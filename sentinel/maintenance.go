@@ -11,6 +11,7 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/cmdargs"
+	"gosentinel/sentinel/internal/forwarding"
 	"gosentinel/sentinel/internal/refusal"
 )
 
@@ -21,9 +22,6 @@ import (
 // effective once the peers that have not acknowledged it are too few to elect a leader.
 //
 // Rule: G-80, G-81, G-82, B-443.
-
-// maxMaintenance is the longest that anybody may ask for.
-const maxMaintenance = 24 * time.Hour
 
 // inMaintenance reports whether m is not to be failed over for now.
 func (c *Core) inMaintenance(m *master) bool { return c.now.Mono < m.maintained }
@@ -56,13 +54,13 @@ func (c *Core) outsideMaintenance(m *master) (n int) {
 // Rule: B-440.
 func (p *peer) ackedMaintenance() bool {
 	d := p.maintenanceDelivery()
-	return d != nil && d.kind == deliverMaintenanceOn && d.ackedOn != 0 && d.ackedOn == p.link.cmd.id
+	return d != nil && d.Kind == forwarding.MaintenanceOn && d.AckedOn != 0 && d.AckedOn == p.link.deliveryConn()
 }
 
 // maintenanceDelivery returns the delivery of the current maintenance state to p, or nil.
 func (p *peer) maintenanceDelivery() *delivery {
 	d, said := p.link.deliveries.maintenance[p.of.familyName()], &p.of.options.Maintenance
-	if d == nil || d.stamp != said.Stamp || d.runID != said.By {
+	if d == nil || d.Stamp != said.Stamp || d.RunID != said.By {
 		return nil
 	}
 	return d
@@ -75,14 +73,14 @@ func (c *Core) trackMaintenance(p *peer) *delivery {
 		return d
 	}
 	m, out := p.of, &p.link.deliveries
-	said, kind, word := &m.options.Maintenance, deliverMaintenanceOff, "OFF"
+	said, kind, word := &m.options.Maintenance, forwarding.MaintenanceOff, "OFF"
 	if c.inMaintenance(m) {
-		kind, word = deliverMaintenanceOn, "ON"
+		kind, word = forwarding.MaintenanceOn, "ON"
 	}
-	d := &delivery{sentAt: c.now.Mono, forwarded: forwarded{
-		kind: kind, words: []string{"MAINTENANCE", m.familyName(), word},
-		expires: m.maintained, stamp: said.Stamp, runID: said.By,
-	}}
+	d := &delivery{Delivery: forwarding.Delivery{SentAt: c.now.Mono, Command: forwarding.Command{
+		Kind: kind, Words: []string{"MAINTENANCE", m.familyName(), word},
+		Expires: m.maintained, Stamp: said.Stamp, RunID: said.By,
+	}}}
 	out.putMaintenance(m.familyName(), d)
 	return d
 }
@@ -127,7 +125,7 @@ func (c *Core) maintenanceCommand(in Request) {
 
 func (c *Core) beginMaintenance(id ReqID, masters []*master, seconds []byte, force bool) {
 	n, ok := resp.ParseInt(seconds)
-	if !ok || n < 1 || n > int64(maxMaintenance/time.Second) {
+	if !ok || n < 1 || n > int64(forwarding.MaxMaintenance/time.Second) {
 		c.refuse(id, "ERR Invalid argument '"+cmdargs.Echo(string(seconds))+"' for SENTINEL MAINTENANCE")
 		return
 	}
@@ -197,7 +195,7 @@ func (c *Core) setMaintenance(m *master, said conf.Maintenance, lasts time.Durat
 	for _, p := range m.peers {
 		// A peer that misses OFF stays in maintenance until the original end.
 		if lasts == 0 && (was || said.By == c.myID) {
-			c.trackMaintenance(p).expires = max(wouldEnd, c.now.Mono+deliveryLifetime)
+			c.trackMaintenance(p).Expires = max(wouldEnd, c.now.Mono+forwarding.Lifetime)
 		}
 		c.tellMaintenance(p)
 	}
@@ -224,32 +222,6 @@ func (c *Core) tellMaintenance(p *peer) {
 		[]string{"SENTINEL", "MAINTENANCE", m.familyName()})
 }
 
-// maintenanceSlack is how much earlier maintenance may end at a peer. A restarted
-// Sentinel derives the end from its wall clock.
-const maintenanceSlack = 5 * time.Second
-
-// maintenanceMismatch compares a peer's reply to SENTINEL MAINTENANCE with d. It returns
-// the difference, or NoAckCause if the peer has the same state.
-//
-// Rule: B-440.
-func (c *Core) maintenanceMismatch(d *delivery, status resp.Value) refusal.AckCause {
-	left := time.Duration(-1)
-	for fields := status.Unfold().Elems; len(fields) >= 2; fields = fields[2:] {
-		if n, ok := resp.ParseInt([]byte(fields[1].Str)); ok && fields[0].Str == "remaining-ms" {
-			left = time.Duration(min(max(n, 0), ms(maxMaintenance))) * time.Millisecond
-		}
-	}
-	switch on := d.kind == deliverMaintenanceOn; {
-	case left < 0:
-		return refusal.AckMalformed
-	case !on && left > 0:
-		return refusal.AckNewerOn
-	case on && (left == 0 || c.now.Mono+left+maintenanceSlack < d.expires):
-		return refusal.AckEndsEarlier
-	}
-	return refusal.NoAckCause
-}
-
 // hearMaintenance takes the word of a peer, if it is newer than ours.
 func (c *Core) hearMaintenance(in Request, m *master, words [][]byte) {
 	left, ok := resp.ParseInt(words[0])
@@ -261,7 +233,7 @@ func (c *Core) hearMaintenance(in Request, m *master, words [][]byte) {
 	}
 	old := m.options.Maintenance
 	if stamp > old.Stamp || stamp == old.Stamp && by > old.By {
-		lasts := min(time.Duration(min(left, ms(maxMaintenance)))*time.Millisecond, maxMaintenance)
+		lasts := min(time.Duration(min(left, ms(forwarding.MaxMaintenance)))*time.Millisecond, forwarding.MaxMaintenance)
 		said := conf.Maintenance{Stamp: stamp, By: by}
 		if lasts > 0 {
 			said.End = c.now.Wall + ms(lasts)
@@ -275,7 +247,7 @@ func (c *Core) hearMaintenance(in Request, m *master, words [][]byte) {
 func (c *Core) resumeMaintenance(m *master) {
 	left := time.Duration(m.options.Maintenance.End-c.now.Wall) * time.Millisecond
 	if m.options.Maintenance.End > 0 && left > 0 {
-		m.maintained = c.now.Mono + min(left, maxMaintenance)
+		m.maintained = c.now.Mono + min(left, forwarding.MaxMaintenance)
 	}
 }
 
@@ -326,7 +298,7 @@ func (c *Core) showMaintenance(id ReqID, m *master) {
 			continue
 		}
 		if d := p.maintenanceDelivery(); d != nil && c.outstanding(m, d) {
-			if state, reason := c.ackStatus(p, d); d.missing(state) {
+			if state, reason := c.ackStatus(p, d); d.IsMissing(state) {
 				missing = append(missing, c.peerReason(p, reason))
 			}
 		}
