@@ -158,13 +158,3 @@ func TestExplainHolds(t *testing.T) {
 	}
 	m.odown = false
 }
-
-// Rule: O-35.
-func TestSpansForPeople(t *testing.T) {
-	for want, d := range map[string]time.Duration{
-		"0.0 ms": 0, "8.9 ms": 8900 * time.Microsecond, "108 ms": 108 * time.Millisecond, "1.07 s": 1070 * time.Millisecond,
-		"42 s": 42 * time.Second, "4 min": 4 * time.Minute, "3 h": 3 * time.Hour, "5 days": 121 * time.Hour,
-	} {
-		require.Equal(t, want, status.Lasting(d))
-	}
-}

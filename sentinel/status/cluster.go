@@ -2,8 +2,7 @@ package status
 
 import "gosentinel/internal/rules/cluster"
 
-// ClusterOverview is one Redis Cluster at one moment, in figures. Its shards are masters,
-// each with an Overview.
+// ClusterOverview summarizes one Redis Cluster at one moment. Each shard has its own Overview.
 //
 // Rule: CL-80, CL-84.
 type ClusterOverview struct {
@@ -12,7 +11,7 @@ type ClusterOverview struct {
 	Failover string        `json:"failover"`
 	Shards   []string      `json:"shards"` // the names of their masters
 	Up       int           `json:"masters_up"`
-	Needed   int           `json:"masters_needed"` // to elect a replica of another
+	Needed   int           `json:"masters_needed"` // to elect another master's replica
 	Covered  int           `json:"slots_covered"`
 	Open     int           `json:"slots_open"`
 	Nodes    int           `json:"nodes"`

@@ -6,21 +6,21 @@ import (
 	"time"
 )
 
-// Moment is a time of the wall clock in Unix milliseconds; 0 is unknown. As text
-// and in JSON it is RFC 3339 in UTC, with milliseconds.
+// Moment is a wall-clock time in Unix milliseconds, or 0 if it is unknown. As text and in JSON it
+// is RFC 3339 in UTC, with milliseconds.
 //
 // Rule: O-26.
 type Moment int64
 
-const momentForm = "2006-01-02T15:04:05.000Z07:00"
+const momentLayout = "2006-01-02T15:04:05.000Z07:00"
 
-// String is the RFC 3339 form.
-func (m Moment) String() string { return time.UnixMilli(int64(m)).UTC().Format(momentForm) }
+// String returns the RFC 3339 form.
+func (m Moment) String() string { return time.UnixMilli(int64(m)).UTC().Format(momentLayout) }
 
-// MarshalText gives the RFC 3339 form.
+// MarshalText returns the RFC 3339 form.
 func (m Moment) MarshalText() ([]byte, error) { return []byte(m.String()), nil }
 
-// UnmarshalText reads what MarshalText has given.
+// UnmarshalText parses the RFC 3339 form.
 func (m *Moment) UnmarshalText(text []byte) error {
 	t, err := time.Parse(time.RFC3339Nano, string(text))
 	if err != nil {
@@ -30,17 +30,16 @@ func (m *Moment) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Explanation tells why things stand as they do for one master now, as one
-// Sentinel sees them. Whoever shows it, in whatever form, works nothing out
-// itself.
+// Explanation says why a master is in its current state, as one Sentinel sees it. It is complete,
+// so the command line and the dashboard display it without deriving anything.
 //
 // Rule: O-2, O-30.
 type Explanation struct {
 	Master       string   `json:"master"`
-	Address      string   `json:"address"` // host:port that clients are given
+	Address      string   `json:"address"` // host:port that clients receive
 	ConfigEpoch  uint64   `json:"config_epoch"`
 	CurrentEpoch uint64   `json:"current_epoch"`
-	Sentinel     string   `json:"sentinel"` // our run id
+	Sentinel     string   `json:"sentinel"` // this Sentinel's run ID
 	At           Moment   `json:"at"`
 	Verdict      Verdict  `json:"verdict"`
 	Sentence     string   `json:"sentence"`
@@ -68,13 +67,13 @@ type Explanation struct {
 	Sync *SyncStatus `json:"sync,omitempty"`
 }
 
-// Verdict is the code of the first thing that is to be said of a master: of why
-// there is no failover, what is happening, or what would happen.
+// Verdict is the code of the most important fact about a master: what prevents a failover, what is
+// in progress, or what would happen.
 //
 // Rule: O-31.
 type Verdict string
 
-// The verdicts; the first that applies counts.
+// The verdicts. The first that applies is reported.
 const (
 	VerdictTilt          Verdict = "tilt"
 	VerdictReconfiguring Verdict = "reconfiguring"
@@ -94,50 +93,49 @@ const (
 	VerdictReady         Verdict = "ready"
 )
 
-// Bearing is what a reason speaks for.
+// Bearing says whether a reason is favorable.
 type Bearing string
 
-// A reason speaks for health, against it, or for neither.
+// A reason indicates health, a problem, or neither.
 const (
 	Good    Bearing = "yes"
 	Bad     Bearing = "no"
 	Neutral Bearing = "neutral"
 )
 
-// Reason is one thing that explains: its code and data say what Text says.
+// Reason is one line of an explanation. Code and Data are the machine-readable form of Text.
 //
 // Rule: O-30.
 type Reason struct {
 	Code string         `json:"code"`
 	OK   Bearing        `json:"ok"`
 	Text string         `json:"text"`
-	Rule string         `json:"rule,omitempty"` // of the pages in docs/spec
-	Data map[string]any `json:"data,omitempty"` // durations in ms, by keys that end in _ms
+	Rule string         `json:"rule,omitempty"` // a rule in docs/spec
+	Data map[string]any `json:"data,omitempty"` // a key that ends in _ms has a duration in milliseconds
 	Sub  []Reason       `json:"sub,omitempty"`
 }
 
-// Standing is how a replica does in the choice of a new master.
+// Standing is how a replica ranks in the selection of a new master.
 //
 // Rule: O-33.
 type Standing struct {
 	Replica    string `json:"replica"` // host:port
 	RunID      string `json:"run_id,omitempty"`
 	Verdict    string `json:"verdict"`           // chosen, carried on, would be promoted, eligible or rejected
-	Because    string `json:"because,omitempty"` // for a rejected one the limit it broke, else the first key in which it differs from its rival
-	By         string `json:"by,omitempty"`      // that key: synced, data_set, preference, priority, zone, offset, run_id or synchronous_mode
+	Because    string `json:"because,omitempty"` // the limit that a rejected replica broke, or else the first criterion in which it differs from its rival
+	By         string `json:"by,omitempty"`      // that criterion: synced, data_set, preference, priority, zone, offset, run_id or synchronous_mode
 	Priority   int    `json:"priority"`
 	Offset     int64  `json:"offset"`
-	LinkDownMS int64  `json:"link_down_ms"` // its link to the master
+	LinkDownMS int64  `json:"link_down_ms"` // how long its link to the master has been down
 	InfoAgeMS  *int64 `json:"info_age_ms,omitempty"`
 	PingAgeMS  int64  `json:"ping_age_ms"`
 	Foreign    bool   `json:"foreign,omitempty"` // it holds another data set
 }
 
-// marks lead the lines of a text.
-var marks = map[Bearing]string{Good: "+ ", Bad: "- ", Neutral: ". "}
+// bullets start the lines of Explanation.Text.
+var bullets = map[Bearing]string{Good: "+ ", Bad: "- ", Neutral: ". "}
 
-// Text is the explanation for people: the sentence, then a line for each reason,
-// indented by depth.
+// Text returns the sentence and then a line for each reason, indented by depth.
 //
 // Rule: O-35.
 func (e *Explanation) Text() string {
@@ -150,12 +148,12 @@ func (e *Explanation) Text() string {
 func writeReasons(b *strings.Builder, reasons []Reason, depth int) {
 	for i := range reasons {
 		r := &reasons[i]
-		b.WriteString(strings.Repeat("  ", depth) + marks[r.OK] + r.Text + "\n")
+		b.WriteString(strings.Repeat("  ", depth) + bullets[r.OK] + r.Text + "\n")
 		writeReasons(b, r.Sub, depth+1)
 	}
 }
 
-// Lasting is a span for people: three digits and a unit.
+// Lasting formats a duration with about three digits and a unit.
 func Lasting(d time.Duration) string {
 	switch {
 	case d < 10*time.Millisecond:

@@ -6,8 +6,7 @@ import (
 	"gosentinel/replication"
 )
 
-// Overview is one master at one moment, in figures: what lists, metrics and
-// checks of load balancers are made of.
+// Overview summarizes one master at one moment, for lists, metrics and load balancer health checks.
 //
 // Rule: O-26.
 type Overview struct {
@@ -18,12 +17,12 @@ type Overview struct {
 	Verdict        Verdict `json:"verdict"`
 	Why            string  `json:"why"`
 	NotReadyReason string  `json:"not_ready_reason,omitempty"` // why a failover could not succeed; only with VerdictNotReady
-	Address        string  `json:"address"`                    // host:port that clients are given
+	Address        string  `json:"address"`                    // host:port that clients receive
 	RunID          string  `json:"run_id,omitempty"`
 	Epoch          uint64  `json:"epoch"`
 	Replicas       int     `json:"replicas"`
 	Promotable     int     `json:"replicas_promotable"`
-	Sentinels      int     `json:"sentinels"` // known, ourselves included
+	Sentinels      int     `json:"sentinels"` // known, including this one
 	Usable         int     `json:"sentinels_usable"`
 	Needed         int     `json:"needed"` // the larger of majority and quorum
 	Quorum         int     `json:"quorum"`
@@ -49,10 +48,10 @@ type Overview struct {
 
 	SDown         bool   `json:"-"`
 	ODown         bool   `json:"-"`
-	Failing       bool   `json:"-"` // an attempt of ours is under way
+	Failing       bool   `json:"-"` // this Sentinel's attempt is in progress
 	OKReplicas    int    `json:"-"` // announced and not SDOWN
-	OKSentinels   int    `json:"-"` // not SDOWN, ourselves included
-	LeaderEpoch   uint64 `json:"-"` // of our last vote
+	OKSentinels   int    `json:"-"` // not SDOWN, including this one
+	LeaderEpoch   uint64 `json:"-"` // of this Sentinel's last vote
 	DownAfterMS   int64  `json:"-"`
 	TimeoutMS     int64  `json:"-"` // failover-timeout
 	ParallelSyncs int    `json:"-"`
@@ -82,7 +81,7 @@ type Reachability struct {
 	UnresponsiveMS int64 `json:"unresponsive_ms,omitempty"`
 }
 
-// Detail is one master with all that is known around it.
+// Detail is an Overview with the options, replicas, peers and findings of the master.
 //
 // Rule: O-26.
 type Detail struct {
@@ -102,11 +101,11 @@ type Detail struct {
 type ReplicaDetail struct {
 	Standing
 	State     string           `json:"state"`            // up, suspected or disconnected
-	Follows   string           `json:"follows"`          // host:port, as it reports; "" = nobody, or unknown
+	Follows   string           `json:"follows"`          // host:port, as it reports; "" = none, or unknown
 	LinkUp    bool             `json:"link_up"`          // to its master
 	LagBytes  *int64           `json:"lag_bytes"`        // null = unknown
-	Announced bool             `json:"announced"`        // it wants to be known to clients
-	Reconf    string           `json:"reconf,omitempty"` // how far it has come in following a new master: sent, inprog, done
+	Announced bool             `json:"announced"`        // its replica-announced setting
+	Reconf    string           `json:"reconf,omitempty"` // its progress in following a new master: sent, inprog, done
 	Resources *ServerResources `json:"resources,omitempty"`
 	Reachability
 
@@ -114,7 +113,7 @@ type ReplicaDetail struct {
 	FollowsMaster bool             `json:"-"` // Follows is the master, under any of its addresses
 }
 
-// PeerDetail is another Sentinel, as it watches this master with us.
+// PeerDetail is another Sentinel, which also monitors this master.
 type PeerDetail struct {
 	Address    string `json:"address"`
 	RunID      string `json:"run_id"`
@@ -123,7 +122,7 @@ type PeerDetail struct {
 	PongAgeMS  int64  `json:"last_pong_ms"`
 	HelloAgeMS int64  `json:"hello_age_ms"`
 	SaysDown   bool   `json:"says_down"`
-	Vote       string `json:"vote,omitempty"` // the run id of its last vote that we know of
+	Vote       string `json:"vote,omitempty"` // the run ID in its last known vote
 	VoteEpoch  uint64 `json:"vote_epoch,omitempty"`
 	Counts     bool   `json:"counts"` // as a voter (E-6)
 	Flags      string `json:"-"`      // as SENTINEL SENTINELS has them
@@ -168,7 +167,7 @@ type FailoverCounts struct {
 	Measured bool
 }
 
-// CountSwitch counts the switch that ends a report.
+// CountSwitch counts the switch that ends r.
 func (n *FailoverCounts) CountSwitch(r *Report) {
 	n.Switched++
 	if _, wasDown := r.Phases["detect_us"]; wasDown {

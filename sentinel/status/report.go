@@ -9,29 +9,29 @@ import (
 	"gosentinel/internal/wire/escape"
 )
 
-// Report tells what became of one outage or one change of a master, as one
-// Sentinel saw it: what was known at each decision, not what is worked out
-// later. The same outage at another Sentinel has the same master and epoch.
+// Report describes one outage or one change of a master, as one Sentinel saw it. It records what
+// was known at each decision, not what was learned later. Another Sentinel's report of the same
+// outage has the same master and epoch.
 //
 // Rule: O-36 to O-39.
 type Report struct {
-	ID     string `json:"id"`     // <began in ms>-<8 digits of our run id>
+	ID     string `json:"id"`     // <began in ms>-<8 digits of this Sentinel's run ID>
 	Master string `json:"master"` // its name
 	Cause  string `json:"cause"`  // down, manual, coordinated, failback, repair, learnt or cluster
-	Role   string `json:"role"`   // ours: leader, voter or observer
+	Role   string `json:"role"`   // this Sentinel's: leader, voter or observer
 	// Result is unfinished until the end, then switched, recovered, confirmed, not_elected,
 	// no_good_replica, promotion_timeout, superseded, abandoned or removed.
 	Result     string           `json:"result"`
-	From       string           `json:"from"`         // host:port of the master before
-	To         string           `json:"to,omitempty"` // host:port of the new one
+	From       string           `json:"from"`         // host:port of the old master
+	To         string           `json:"to,omitempty"` // host:port of the new master
 	Epoch      uint64           `json:"epoch,omitempty"`
 	Began      Moment           `json:"began"`
 	Ended      Moment           `json:"ended,omitzero"`
 	Phases     map[string]int64 `json:"phases,omitempty"` // microseconds, by the names in Phases and the Phase constants
 	Marks      []Mark           `json:"marks"`
 	Votes      []CountedVote    `json:"votes,omitempty"`
-	Candidates []Standing       `json:"candidates,omitempty"` // as of the last choice
-	Dropped    int              `json:"dropped,omitempty"`    // marks beyond the bound
+	Candidates []Standing       `json:"candidates,omitempty"` // as of the last selection
+	Dropped    int              `json:"dropped,omitempty"`    // marks beyond the limit
 	// Synchronous says that synchronous mode was on when it began.
 	Synchronous bool `json:"synchronous,omitempty"`
 	// Loss is one of the Loss constants if the promoted server may lack data. Only the leader knows it.
@@ -60,9 +60,8 @@ func (r *Report) LossText() string {
 	}[r.Loss]
 }
 
-// Phases are the phases of a failover, in order, as Report.Phases and metrics
-// name them. Writable is from our SDOWN of the master to the proof that another
-// takes writes.
+// Phases are the phases of a failover, in order, as Report.Phases and the metrics name them.
+// writable_us lasts from this Sentinel's SDOWN until the new master is known to accept writes.
 //
 // Rule: O-38.
 var Phases = [...]string{"detect_us", "agree_us", "elect_us", "promote_us", "announce_us", "reconfigure_us", "writable_us"}
@@ -75,8 +74,7 @@ const (
 	PhaseFirstReplica = "first_replica_us" // after the promotion: until min-replicas-to-write had a replica
 )
 
-// Mark is one thing that happened, in microseconds since the report began; what
-// was before that is negative.
+// Mark is an entry in a report's timeline. At is in microseconds since the report began.
 type Mark struct {
 	At   int64  `json:"at_us"`
 	Code string `json:"code"`
@@ -84,7 +82,7 @@ type Mark struct {
 	Text string `json:"text"`
 }
 
-// CountedVote is what a peer answered to our request for its vote.
+// CountedVote is a peer's reply to this Sentinel's vote request.
 type CountedVote struct {
 	Peer     string `json:"peer"` // host:port
 	RunID    string `json:"run_id"`
@@ -94,15 +92,15 @@ type CountedVote struct {
 	Epoch    uint64 `json:"epoch"`
 }
 
-// JSON is the report as one line of JSON. Bytes that are not UTF-8 appear as `\xNN`.
+// JSON returns the report as one line of JSON. Bytes that are not UTF-8 appear as `\xNN`.
 //
 // Rule: O-26a.
 func (r *Report) JSON() string {
-	text, _ := escape.Marshal(r) // it holds nothing that has no form
+	text, _ := escape.Marshal(r) // every field can be encoded
 	return string(text)
 }
 
-// Headline is the report in one line.
+// Headline summarizes the report in one line.
 //
 // Rule: O-40.
 func (r *Report) Headline() string {
@@ -138,8 +136,7 @@ func (r *Report) Headline() string {
 	return text + ", " + map[string]string{"leader": "led by this Sentinel", "voter": "with this Sentinel's vote", "observer": "observed by this Sentinel"}[r.Role]
 }
 
-// Text is the whole report for people: the headline, then a line for each thing
-// that happened, with the time since it began.
+// Text returns the headline and then a line for each mark, with the time since the report began.
 //
 // Rule: O-36.
 func (r *Report) Text() string {
@@ -155,8 +152,8 @@ func (r *Report) Text() string {
 		}
 		fmt.Fprintf(&b, "%10s  %s\n", since, text)
 	}
-	if silent, ok := r.Phases["detect_us"]; ok {
-		line(-silent, "last valid PING reply")
+	if unresponsive, ok := r.Phases["detect_us"]; ok {
+		line(-unresponsive, "last valid PING reply")
 	}
 	for _, m := range r.Marks {
 		line(m.At, m.Text)

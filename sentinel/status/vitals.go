@@ -6,7 +6,7 @@ import (
 	"gosentinel/internal/rules/advice"
 )
 
-// Vitals are how a Sentinel itself is.
+// Vitals describe the state of the Sentinel itself.
 //
 // Rule: O-7.
 type Vitals struct {
@@ -14,9 +14,9 @@ type Vitals struct {
 	Epoch          uint64
 	Masters        int
 	Tilt           bool
-	TiltSince      time.Duration // for how long
-	SaveError      string        // "" = the last write was well
-	DiskSick       bool          // a write does not return
+	TiltSince      time.Duration // how long the current TILT has lasted
+	SaveError      string        // "" if the last write succeeded
+	DiskSick       bool          // a disk write has stalled
 	ScriptsRunning int
 	ScriptsQueued  int
 	Simulated      int // flags of SIMULATE-FAILURE
@@ -28,16 +28,16 @@ type Vitals struct {
 	Counts
 }
 
-// Counts are what has happened since the start, each by how it came out.
+// Counts are the counters since startup, by outcome.
 //
 // Rule: O-10.
 type Counts struct {
-	Votes                                                           [4]uint64 // requests for ours: refused, stale, renewed, cast
+	Votes                                                           [4]uint64 // vote requests from peers: refused, stale, renewed, cast
 	ElectionsWon, ElectionsLost, ElectionsExpired, ElectionsYielded uint64
 	HellosSent, HellosReceived, HellosDropped                       uint64
 	Tilts                                                           uint64
-	TiltTime                                                        time.Duration // of those that are over
-	MasterLinks, ReplicaLinks, SentinelLinks                        LinkCounts    // how many there are now
+	TiltTime                                                        time.Duration // total of the TILT periods that have ended
+	MasterLinks, ReplicaLinks, SentinelLinks                        LinkCounts    // current numbers
 }
 
 // LinkCounts are connections by their state.
