@@ -9,7 +9,7 @@ import (
 // Severity is how bad a Problem is.
 type Severity string
 
-// The severities: what ends the start, and what is allowed and probably not meant.
+// An error fails startup. A warning marks something that is allowed but probably unintended.
 const (
 	IsError   Severity = "error"
 	IsWarning Severity = "warning"

@@ -8,7 +8,7 @@ import "strings"
 // Rule: CL-1, CL-2, CL-10.
 type Cluster struct {
 	Name    string     // see ValidClusterName
-	Seeds   []Endpoint // where somebody can tell of its nodes, one at least; the first is that of the `cluster` line
+	Seeds   []Endpoint // at least one address at which to query its nodes; the first is from the `cluster` line
 	Shards  []*Master  // what the core keeps of them; the file has no Options of theirs, since those of the cluster are
 	Options            // of all its shards, and of the cluster itself
 }

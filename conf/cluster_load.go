@@ -124,7 +124,7 @@ func (l *loader) setSeed(values []string) string {
 	return ""
 }
 
-// canBeAsked rejects a seed without port, which means elsewhere that nobody connects.
+// canBeAsked rejects a seed without a port. Elsewhere, port 0 means that connections are disabled.
 func (l *loader) canBeAsked(seed Endpoint) string {
 	if seed.Port > 0 {
 		return ""

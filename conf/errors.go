@@ -11,8 +11,8 @@ import (
 // Rule.
 const RedisVersion = "7.2.4"
 
-// FatalError is a rejected line, or, with Line 0, a rejected whole. It goes to
-// stderr as Block and ends the start with status 1.
+// FatalError is a rejected line or, if Line is 0, a rejected configuration. Startup prints its Block
+// to stderr and exits with status 1.
 //
 // Rule: C-22.
 type FatalError struct {

@@ -28,7 +28,7 @@ var hints = map[string]string{
 	msgNoShard:      "remove this shard's generated lines; gosentinel rediscovers the shard",
 }
 
-// hint says how to mend a rejected line, or "".
+// hint says how to fix a rejected line, or returns "".
 //
 // Rule: O-75.
 func (l *loader) hint(e *FatalError) string {

@@ -35,7 +35,7 @@ type Options struct {
 	MinGoodReplicas      int           // how many must be fit for promotion where one is promoted (G-46); 0 = one
 	Candidates           []Pair        // what is preferred, by host:port (G-85)
 	PreferZone           string        // zones with commas between, the best first (G-85)
-	Maintenance          Maintenance   // it is not failed over by itself (G-80)
+	Maintenance          Maintenance   // suspends automatic failover (G-80)
 	FailoverLimit        FailoverLimit // how often it may be (G-83)
 	HoldWhileStreaming   time.Duration // for how long it is not while its replicas still receive from it (G-47); 0 = off
 	RefusedAfter         time.Duration // a master that refuses connections for so long is down (G-52); 0 = off

@@ -264,8 +264,8 @@ func isPreference(key, value string) bool {
 	return isAddress(key) && slices.Contains(preferences, value)
 }
 
-// isLabel tells whether a key is host:port and a value a label that somebody may give a
-// shard: numbers are those of shards without one.
+// isLabel reports whether key is host:port and value is a label that an operator may give a shard.
+// Numbers are reserved for unlabelled shards.
 //
 // Rule: CL-5.
 func isLabel(key, value string) bool {

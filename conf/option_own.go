@@ -58,8 +58,8 @@ func (q quantity[T]) Set(o *Options, values []string) (bad string, ok bool) {
 	return values[0], q.load(&optionReader{Options: o}, values) == ""
 }
 
-// Maintenance is until when a master is not failed over by itself, as the Sentinel
-// By has said at Stamp. The zero value: nobody has said anything.
+// Maintenance says until when automatic failover of a master is suspended, as set by the Sentinel By
+// at Stamp. The zero value means that it was never set.
 //
 // Rule: G-82.
 type Maintenance struct {

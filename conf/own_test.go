@@ -46,7 +46,7 @@ func TestLeasesAreRemembered(t *testing.T) {
 	require.Error(t, err)
 }
 
-// What these lines say is for others to judge. They stay where they are, whoever writes the
+// The loader does not validate proxy lines, and they stay in place whichever program rewrites the
 // file.
 //
 // Rule: P-1.

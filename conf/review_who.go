@@ -26,7 +26,8 @@ func (r *reviewer) logins() {
 	}
 }
 
-// defaultUser is the line `user default`, if there is one, and whether whoever connects has to log in.
+// defaultUser returns the position of the line `user default`, if any, and whether clients must log
+// in.
 func (r *reviewer) defaultUser() (at place, locked bool) {
 	if r.state.SecretFiles.Find(RequirePassFile, "") != nil {
 		return place{}, true // the file overrides nopass

@@ -34,7 +34,7 @@ func Rewrite(old []byte, v Values, users []string, state State) []byte {
 	return r.bytes()
 }
 
-// rewriter is one rewrite under way.
+// rewriter is the state of one rewrite.
 type rewriter struct {
 	slots  []string
 	keys   map[slotKey]*slotQueue
@@ -99,7 +99,7 @@ func (r *rewriter) slot(i int, stripped string) string {
 		return "" // VT and FF alone
 	}
 	key = r.key(first, second, count)
-	// Kept where somebody can find it, and never read as a directive (C-92).
+	// Keep the line where an operator can find it, but never read it as a directive (C-92).
 	if key.name == "" {
 		if isKeptUnknown(lower(first), count-1) && !strings.Contains(stripped, "\r") {
 			return stripped // it loads, and a newer server may need it (C-130)

@@ -28,7 +28,7 @@ func (r *rewriter) find(name string) (watchedThing, bool) {
 // name: not if it had no effect when the file was read, and has none now.
 func (r *rewriter) writesOf(some Scope, name string) bool {
 	if r.from.StateFile != "" {
-		return true // nobody else writes there
+		return true // only this Sentinel writes the state file
 	}
 	if w, ok := r.find(name); ok {
 		return some == OfAll || some == w.kind

@@ -187,8 +187,8 @@ func TestStateFileDefaultsWin(t *testing.T) {
 	require.Zero(t, again.State.AnnouncePort)
 }
 
-// What the main file says can be unset for good, and a master of it removed,
-// until it is monitored again.
+// A setting of the main file can be unset permanently, and one of its masters removed until it is
+// monitored again.
 //
 // Rule: R-23.
 func TestStateFileTakesBack(t *testing.T) {

@@ -30,8 +30,8 @@ const (
 	msgYesNoAnnounce = "Please specify yes or no for the announce-hostnames option."
 )
 
-// sentinelLine is a queued `sentinel` line, or one of ours about a master or a cluster;
-// words begins with the sub-directive, or the name of what is set.
+// sentinelLine is a queued `sentinel` line, or a `#gosentinel` line about a master or a cluster. words
+// begins with the sub-directive or the setting's name.
 type sentinelLine struct {
 	place
 	words []string

@@ -62,7 +62,7 @@ type State struct {
 	// AuthOff, the default, AuthWatch or AuthRequire.
 	HelloSecrets []Secret
 	HelloAuth    string
-	Leases       bool   // #gosentinel leases: it has granted some, and votes for nobody in its first second (P-25)
+	Leases       bool   // #gosentinel leases: it has granted leases, so it casts no vote in its first second (P-25)
 	Zones        []Pair // #gosentinel zone-of: where instances are, by address, network or name (G-87)
 
 	// Unwatched are masters and clusters that lines of our own are about and that were

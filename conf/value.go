@@ -52,9 +52,9 @@ func (v Values) all() []value {
 	return v.vals
 }
 
-// With is v with one directive set as a line `name words...` of the file would
-// set it; the error is a *FatalError without a line. The daemon uses it for what
-// changes by itself (C-99): a detected supervised mode, the default pid file.
+// With returns v with one directive set as the line `name words...` would set it. The error is a
+// *FatalError without a line. The daemon uses it for values that it sets automatically (C-99): a
+// detected supervised mode and the default pid file.
 func (v Values) With(name string, words ...string) (Values, error) {
 	i, ok := index[lower(name)]
 	if !ok {

@@ -19,8 +19,10 @@ func stand(config Epoch) Standing {
 func ours(e Epoch, c RunID) Ask     { return Ask{Epoch: e, Candidate: c, Known: true} }
 func original(e Epoch, c RunID) Ask { return Ask{Epoch: e, Candidate: c, Known: true, Original: true} }
 
-// The table of K-2.3: one vote per epoch, an older epoch gets the vote that
-// stands, strangers bind nobody. Rule: B-612, E-20, E-22.
+// The table of K-2.3: there is one vote per epoch, a request for an older epoch gets the current vote,
+// and a vote for an unknown candidate does not bind the voter.
+//
+// Rule: B-612, E-20, E-22.
 func TestOneVotePerEpoch(t *testing.T) {
 	var b Ballot
 	s := stand(0)
@@ -88,7 +90,7 @@ func TestAnOriginalsAttemptBindsOnce(t *testing.T) {
 		want Verdict       // for another in epoch 3, a millisecond after the limit of the first
 	}{
 		{"an original", original, testTiming.Limit() - time.Second, Cast},
-		{"one of ours begins anew", ours, testTiming.Limit() - time.Second, Refused},
+		{"a gosentinel starts a new attempt", ours, testTiming.Limit() - time.Second, Refused},
 	} {
 		var b Ballot
 		s := stand(0)
@@ -107,11 +109,11 @@ func TestAnOriginalsAttemptBindsOnce(t *testing.T) {
 	require.Equal(t, Cast, b.Answer(0, original(1, "a"), s))
 	require.Equal(t, Cast, b.Answer(gap, original(2, "a"), s))
 	b.Written(gap, 2)
-	require.Equal(t, Refused, b.Answer(gap+time.Second, ours(3, "b"), s), "a new attempt binds anew")
+	require.Equal(t, Refused, b.Answer(gap+time.Second, ours(3, "b"), s), "a new attempt binds again")
 }
 
-// Rule: E-11, E-22, R-16: a dead leader and a stranger lock nobody.
-func TestTheDeadBindNobody(t *testing.T) {
+// Rule: E-11, E-22, R-16: neither a dead leader nor an unknown candidate locks a voter.
+func TestDeadCandidatesDoNotBindVoters(t *testing.T) {
 	var b Ballot
 	b.Answer(0, ours(1, "a"), stand(0))
 	dead := stand(0)

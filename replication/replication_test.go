@@ -207,7 +207,7 @@ func TestBest(t *testing.T) {
 		cs   []Candidate
 		want int
 	}{
-		{"nobody", nil, -1},
+		{"no candidate", nil, -1},
 		{"priority before offset", []Candidate{{Priority: 100, Offset: 9}, {Priority: 10, Offset: 1}}, 1},
 		{"offset before run id", []Candidate{{Priority: 100, Offset: 1, RunID: "a"}, {Priority: 100, Offset: 2, RunID: "b"}}, 1},
 		{"smaller run id in any case", []Candidate{{Priority: 100, RunID: "B"}, {Priority: 100, RunID: "a"}}, 1},
@@ -221,7 +221,7 @@ func TestBest(t *testing.T) {
 	}
 }
 
-// Whoever is better has an advantage to tell, and both ways it is the same criterion.
+// The better candidate has an advantage to report, and the criterion is the same in both directions.
 //
 // Rule: O-33.
 func TestAdvantage(t *testing.T) {

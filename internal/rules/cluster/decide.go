@@ -48,13 +48,13 @@ const (
 	Dead
 )
 
-// Assumed is the cluster-node-timeout where nobody has told one.
+// Assumed is the cluster-node-timeout to use if no node has reported one.
 //
 // Rule: CL-32.
 const Assumed = 15 * time.Second
 
-// regroup is how long after the end of a cut masters are waited for that lived behind it: each
-// is connected to anew within a second, and TCP may need another one.
+// regroup is how long to wait, after a partition has healed, for the masters that were behind it. Each
+// is redialled within a second, and TCP may need another.
 const regroup = 2 * time.Second
 
 // Outlook is all that a decision rests on.
@@ -77,7 +77,7 @@ type Lookout struct {
 	Master      Sight
 	Doubtful    bool          // it is up, but owes an answer, or its connection is gone
 	SilentAt    time.Duration // since when it has not answered us, if it is down
-	HeardAt     time.Duration // when its master last answered us, or somebody who takes it for down now
+	HeardAt     time.Duration // when its master last replied to this Sentinel, or to a peer that now sees it down
 	OrderedAt   time.Duration // when a replica of it was told to take over that has been silent since; 0 = none
 	Lost        bool          // enough Sentinels agree that its master is down
 	Stranded    bool          // it was lost while no majority of masters was up
@@ -130,7 +130,7 @@ func (o *Outlook) count(is func(s *Lookout) bool) (n int) {
 	return n
 }
 
-// Majority reports whether enough masters are up for the cluster to elect by itself.
+// Majority reports whether enough masters are up for the cluster to hold its own election.
 //
 // Rule: CL-32.
 func (o *Outlook) Majority() bool {
@@ -346,9 +346,9 @@ func (o *Decider) takeOver(of int) Decision {
 	return Decision{Act: TakeOver, Row: 13, Because: fmt.Sprintf("%d of %s down: the cluster cannot hold an election", o.lost, plural.Count(len(o.Shards), "master"))}
 }
 
-// mayServe says why the part that is not in reach may go on serving, "" if it does not:
-// a minority of masters stops by itself, and a majority that lacks a shard does where
-// full coverage is required.
+// mayServe says why the unreachable part may still be serving, or returns "" if it cannot be. A
+// minority of masters stops automatically, and so does a majority that lacks a shard if full coverage
+// is required.
 //
 // Rule: CL-33.
 func (o *Outlook) mayServe() string {
@@ -366,8 +366,8 @@ func (o *Outlook) mayServe() string {
 	return ""
 }
 
-// quietSince is when the last silent master has stopped serving by itself, those included that we have
-// told to be one.
+// quietSince returns when the last unresponsive master has stopped serving on its own, including nodes
+// that this Sentinel has told to become masters.
 //
 // Rule: CL-31, row 11.
 func (o *Outlook) quietSince() (until time.Duration) {

@@ -97,7 +97,7 @@ func TestDecide(t *testing.T) {
 		{"replaced at level watch", outlook(Watch, "dead replaced", "up", "up"), 0, Wait, 1, false},
 		{"a witness counts a replaced master", outlook(Rescue, "dead replaced ok", "up"), 0, TakeOver, 13, false},
 		{"a witness may reach an unresponsive master", outlook(Rescue, "dead replaced ok", "silent", "up"), 0, Wait, 8, false},
-		{"nobody answers", outlook(Rescue, "dead unanswered", "dead", "up"), 0, Wait, 3, false},
+		{"no node has reported since the failure", outlook(Rescue, "dead unanswered", "dead", "up"), 0, Wait, 3, false},
 		{"one of three: the cluster elects", outlook(Rescue, "dead", "up", "up"), 0, Wait, 7, false},
 		{"… but not what was lost with others", outlook(Rescue, "dead stranded", "up", "up"), 0, Force, 4, false},
 		{"… and not while it may be about to answer", regrouped(outlook(Rescue, "silent stranded", "up", "up"), time.Second), 0, Wait, 4, false},

@@ -19,7 +19,7 @@ const (
 	LossNothing Verdict = "nothing" // no master is there
 	LossSelf    Verdict = "self"    // the cluster elects
 	LossRescue  Verdict = "rescue"  // Sentinels take over
-	LossAsk     Verdict = "ask"     // they would, but somebody has to say that nobody else is serving
+	LossAsk     Verdict = "ask"     // they would, but an operator must confirm that no other node is serving
 	LossNobody  Verdict = "nobody"  // too few Sentinels are left, or they may not act
 	LossData    Verdict = "data"    // all nodes of a shard are there that could serve it
 )

@@ -35,7 +35,7 @@ type Node struct {
 	Failed     bool   // fail
 	Unknown    bool   // handshake: no member yet
 	Lost       bool   // noaddr: another one answers where it was
-	Doubted    bool   // somebody else calls it fail? or fail
+	Doubted    bool   // another node reports it as fail? or fail
 	Missing    bool   // others have told of the cluster for a while, and none knows it
 	NoFailover bool   // it is not to be promoted
 	Of         string // the id of its master; "" = none
@@ -56,13 +56,14 @@ func (n *Node) BusPort() int {
 	return n.Bus
 }
 
-// IsUp reports whether nobody says that n is down, or gone.
+// IsUp reports whether no node reports n as down or gone.
 func (n *Node) IsUp() bool { return !n.Failed && !n.Doubted && !n.Lost }
 
 // Owns reports whether n has a slot.
 func (n *Node) Owns() bool { return n.Master && len(n.Slots) > 0 }
 
-// FollowsNobody reports whether who has answered follows a node that owns no slots, as it says itself.
+// FollowsNobody reports whether the replying node, by its own account, follows a node that owns no
+// slots.
 //
 // Rule: CL-36.
 func FollowsNobody(nodes []Node) bool {
@@ -83,7 +84,8 @@ func MasterSlots(nodes []Node) []Range {
 	return nil
 }
 
-// Locate gives who has answered the address at which it was asked, if nobody has told it its own yet.
+// Locate gives the replying node the address at which it was queried, if it has not learned its own
+// yet.
 func Locate(nodes []Node, at replication.Addr) {
 	if me := Self(nodes); me != nil && me.Addr.Port == 0 {
 		me.Addr = at
@@ -225,7 +227,7 @@ func (n *Node) readAddress(s string) (err error) {
 	return nil
 }
 
-// Info is what a node says of its cluster in CLUSTER INFO. The zero value is what nobody has said.
+// Info is a node's reply to CLUSTER INFO. The zero value means that there is no reply.
 //
 // Rule: CL-11.
 type Info struct {

@@ -24,13 +24,13 @@ const (
 // Rule: CL-12.
 type Map struct {
 	nodes  map[string]*entry
-	former map[string]bool // ids that were of it, of which nobody has told yet
+	former map[string]bool // IDs of earlier members that no node has reported yet
 }
 
 // entry is what is known of one node.
 type entry struct {
 	Node
-	at, ownAt time.Duration // when it was listed last, and when by itself
+	at, ownAt time.Duration // when any node last listed it, and when it last listed itself
 	listedAt  time.Duration // … and when by another one
 	own       bool
 	// isUnlisted says that the last reply of a master with slots did not list it.
@@ -130,9 +130,9 @@ func (m *Map) Remember(ids []string) {
 	}
 }
 
-// Belongs reports whether who tells this is in the cluster that is known: one that was
-// reset, or has joined another, says nothing of it. Of one that nobody has told of yet,
-// somebody must have a slot.
+// Belongs reports whether the node that sent this list is in the known cluster. A node that was reset,
+// or has joined another cluster, says nothing about it. If no cluster is known yet, some node in the
+// list must have a slot.
 func (m *Map) Belongs(nodes []Node) bool {
 	known := len(m.nodes) + len(m.former)
 	return slices.ContainsFunc(nodes, func(n Node) bool {

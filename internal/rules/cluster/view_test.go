@@ -21,8 +21,8 @@ func (n Node) follows(name string, epoch uint64) Node {
 	return n
 }
 
-// The highest config epoch has a slot, whoever says so; of one epoch what a node says of
-// itself goes first, and of equal ones the smaller id wins.
+// The highest config epoch owns a slot, whichever node reports it. Within one epoch a node's own claim
+// takes precedence, and among equal claims the smaller ID wins.
 //
 // Rule: CL-12.
 func TestView(t *testing.T) {
@@ -36,7 +36,7 @@ func TestView(t *testing.T) {
 		require.Len(t, v.Shards, 1)
 		require.Equal(t, id("b"), v.Shards[0].Owner)
 		require.Equal(t, Slots, v.Covered)
-		require.Nil(t, v.ShardOf(id("a")), "it claims slots that it does not own, and follows nobody yet")
+		require.Nil(t, v.ShardOf(id("a")), "it claims slots that it does not own, and follows no master yet")
 		require.True(t, m.Hear([]Node{node("a", 0).follows("b", 2), node("b", 2, all).myself()}, 3*time.Second))
 		require.Equal(t, []string{id("a")}, m.View().Shards[0].Replicas)
 	})
@@ -63,7 +63,7 @@ func TestView(t *testing.T) {
 		require.True(t, m.Left([]Node{node("b", 6).myself()}, time.Second))
 		m.Hear(behind, 2*time.Second)
 		require.Equal(t, id("a"), m.View().Shards[0].Owner, "others are not told that it has no slots any more")
-		require.False(t, m.Left([]Node{node("x", 9, all).myself(), node("y", 3)}, 3*time.Second), "nobody knows it")
+		require.False(t, m.Left([]Node{node("x", 9, all).myself(), node("y", 3)}, 3*time.Second), "no known node lists it")
 		m.Left([]Node{node("b", 90, all).myself(), node("y", 3)}, 4*time.Second)
 		require.EqualValues(t, 6, m.View().Node(id("b")).Epoch, "epochs of another cluster mean nothing here")
 		require.Len(t, m.View().Shards, 1)
@@ -109,7 +109,7 @@ func TestMembers(t *testing.T) {
 		require.Equal(t, node("b", 0).Addr, b.Addr, "where it was last")
 		require.False(t, b.IsUp())
 	})
-	t.Run("nobody else knows it", func(t *testing.T) {
+	t.Run("no other node knows it", func(t *testing.T) {
 		var m Map
 		m.Hear([]Node{node("a", 1, all).myself(), node("b", 0).follows("a", 1)}, 0)
 		for at := time.Second; at < 20*time.Second; at += time.Second {
@@ -128,7 +128,7 @@ func TestMembers(t *testing.T) {
 	})
 	t.Run("who was in it before", func(t *testing.T) {
 		var m Map
-		require.False(t, m.Belongs([]Node{node("a", 0).myself()}), "of a cluster somebody has slots")
+		require.False(t, m.Belongs([]Node{node("a", 0).myself()}), "a cluster has a node with slots")
 		require.True(t, m.Belongs([]Node{node("a", 1, all).myself()}))
 		m.Remember([]string{id("a"), id("b")})
 		require.False(t, m.Belongs([]Node{node("a", 9, all).myself()}), "it was reset, and made a cluster of its own")

@@ -72,7 +72,7 @@ var malformed = map[string]string{
 	"5 0 history":                      "number of members",
 	"5 1 history ,0 a,,1,x":            "number of members",
 	record(MaxMembers+1, 1).String():   "number of members",
-	"5 1 his\ntory ,0 a,,1,x b,,1,y":   "replication ID",
+	"5 1 bad\nid ,0 a,,1,x b,,1,y":     "replication ID",
 	"5 1 history former a,,1,x b,,1,y": "inherited",
 	"5 1 history ,-1 a,,1,x b,,1,y":    "inherited",
 	"5 1 history ,0 a,,1,x b,,1,x":     "member 2",

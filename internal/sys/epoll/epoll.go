@@ -134,8 +134,8 @@ func (p *Poll) Take() []unix.EpollEvent {
 	return p.events[:p.n]
 }
 
-// Close ends the Poll, and a Wait but for one with a thread of its own: nobody may wait
-// there any more.
+// Close ends the Poll and any Wait in progress, except a Wait on a dedicated thread, which must have
+// returned before.
 func (p *Poll) Close() error {
 	if p.file == nil {
 		return unix.Close(p.fd)

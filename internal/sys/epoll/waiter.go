@@ -112,8 +112,7 @@ func (w *Waiter) arm(until time.Time) bool {
 	return true
 }
 
-// Wake ends the Wait that is under way, or else the next one. Any goroutine may call
-// it.
+// Wake ends the Wait in progress, or else the next one. Any goroutine may call it.
 func (w *Waiter) Wake() {
 	if w.state.Swap(called) != asleep {
 		return

@@ -83,7 +83,8 @@ func (s *Writer) unfinished(path string) (data []byte, ok bool) {
 	case err == nil && !halfWritten(file, data, old):
 		return s.older(path, "the config file was modified after the copy was made")
 	case inodeErr == nil && is != inode && err == nil && !bytes.Equal(file, old) && !bytes.Equal(file, data):
-		// The two were moved together, with the file torn: whoever reads this has the copy still.
+		// Both files were moved while the config file was partly written. The operator who reads this
+		// log line still has the copy.
 		s.logIgnored(path, "the config file was replaced by a partially written file; compare the two manually")
 		return nil, false
 	case inodeErr == nil && is != inode:
@@ -129,9 +130,8 @@ func halfWritten(file, data, old []byte) bool {
 	return len(file) >= min(len(data), len(old))
 }
 
-// keepCopy makes the copy of what is going to be written into path: tmp, which
-// holds data, gets a seal and the name of the copy. kept is false if that name
-// is somebody else's, who can take it but must not keep us from saving.
+// keepCopy saves a copy of what is about to be written to path: tmp, which holds data, gets a seal and
+// the copy's name. kept is false if another user owns that name, which must not prevent saving.
 //
 // Rule.
 func (s *Writer) keepCopy(path, tmp string, data []byte) (kept bool, err error) {

@@ -114,8 +114,8 @@ var planted = []struct {
 	}},
 }
 
-// A copy is restored only if nobody else can have made it and it is whole; the
-// file that stands behind a link is not touched either.
+// A copy is restored only if it is complete and no other user can have created it. The target of a
+// symlink is not touched either.
 //
 // Rule.
 func TestPlantedCopyIsNotRestored(t *testing.T) {
@@ -186,7 +186,7 @@ func (readOnlyDir) Remove(name string) error {
 	return &os.PathError{Op: "remove", Path: name, Err: syscall.EACCES}
 }
 
-// Where the name of the copy is somebody else's, a write in place goes without.
+// If another user owns the copy's name, an in-place write proceeds without a copy.
 //
 // Rule.
 func TestForeignCopyStopsNoWriteInPlace(t *testing.T) {

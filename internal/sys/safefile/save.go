@@ -165,7 +165,7 @@ func (s *Writer) stage(path string, data []byte) (tmp string, err error) {
 func (s *Writer) createTemp(path string) (name string, f File, err error) {
 	for range tmpTries {
 		name = path + "." + rand.Text()[:6]
-		// Passwords will be in it: nobody else may open it before it has its mode.
+		// The file will contain passwords, so no other user may open it before it has its final mode.
 		f, err = s.disk.Open(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 		if !errors.Is(err, fs.ErrExist) {
 			break
@@ -327,7 +327,7 @@ func (s *Writer) recover(path string) error {
 	}
 	flag := os.O_WRONLY
 	if errors.Is(err, fs.ErrNotExist) {
-		// What somebody else puts there at this moment is not written into.
+		// Never write into a file that another user creates at this moment.
 		flag |= os.O_CREATE | os.O_EXCL
 	} else if err != nil {
 		return err

@@ -26,9 +26,9 @@ type declaration struct {
 	rules []string // merged
 }
 
-// Add takes one line: words[0] is `user`, in any case, words[1] the name. The
-// rules are checked by themselves; unknown commands and categories are left for
-// Apply. The error is the whole text of the configuration error.
+// Add takes one line: words[0] is `user`, in any letter case, and words[1] is the name. It checks only
+// the rules' syntax, and leaves unknown commands and categories for Apply. The error is the whole text
+// of the configuration error.
 //
 // Rule: C-80.
 func (d *Declarations) Add(words []string) error {

@@ -81,9 +81,9 @@ func (us *Users) Lines() []string {
 	return lines
 }
 
-// ConfLines gives `<name> <description>` per user, in order of Names, as the
-// `user` lines of sentinel.conf hold them: a word that would not be read back as it
-// stands (the original writes it all the same) is quoted.
+// ConfLines returns `<name> <description>` for each user, in the order of Names, as the `user` lines
+// of sentinel.conf hold them. It quotes a word that would otherwise be read back differently, which
+// Redis Sentinel does not.
 //
 // Rule: C-98, R-3.
 func (us *Users) ConfLines() []string {

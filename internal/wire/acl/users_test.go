@@ -17,7 +17,7 @@ const (
 	hashP = "148de9c5a7a44d19e56cd9ae1a554bf67847afb0c58f6e12fa29ac7ddfca9940"
 )
 
-// fresh is a set with nobody but `default`.
+// fresh returns a set with only the user `default`.
 func fresh() *Users { return New(command.NewTable(), false) }
 
 // with is a user made by rules, which are split at `;`.
@@ -274,7 +274,7 @@ func TestAuthenticate(t *testing.T) {
 		{"open", "whatever", true},
 		{"none", "", false},
 		{"Two", "a", false},
-		{"nobody", "a", false},
+		{"unknown", "a", false},
 		{"default", "x", true},
 	} {
 		u := us.Authenticate([]byte(tc.name), []byte(tc.password))

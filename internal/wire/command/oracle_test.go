@@ -38,7 +38,7 @@ func TestTableAgainstOriginal(t *testing.T) {
 		"command|getkeys":         "arity -4 in 7.0",
 		"command|getkeysandflags": "arity -4 in 7.0",
 		"sentinel|config":         "arity -3 in 7.0",
-		"sentinel|failover":       "options of ours",
+		"sentinel|failover":       "gosentinel adds options",
 		"client|setinfo":          "new in 7.2",
 		"acl|deluser":             "tips new in 7.2.4", "acl|save": "tips new in 7.2.4", "acl|setuser": "tips new in 7.2.4",
 		"client|setname":   "tips new in 7.2.4",

@@ -50,12 +50,10 @@ func (l Limits) filled() Limits {
 // maxLine is the longest line that is not a bulk payload, in bytes.
 const maxLine = 64 << 10
 
-// Decode reads the value that buf starts with, RESP2 or RESP3, and returns it
-// with the number of bytes it took. Whoever gets ErrShort learns from a Partial
-// when another try is worth it. The value does not alias buf. Attributes
-// are skipped; booleans come as Integer 0 or 1, big numbers as Bulk, bulk
-// errors as Error. Nothing is allocated for an announced length, only for
-// bytes that are there.
+// Decode reads the RESP2 or RESP3 value at the start of buf, and returns it with the number of bytes
+// consumed. After ErrShort, a Partial tells the caller when to try again. The value does not alias
+// buf. Attributes are skipped; booleans become Integer 0 or 1, big numbers Bulk, and bulk errors
+// Error. It allocates only for bytes that have arrived, never for an announced length.
 func Decode(buf []byte, lim Limits) (v Value, n int, err error) {
 	lim = lim.filled()
 	d := decoder{buf: buf, lim: lim}

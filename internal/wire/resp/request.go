@@ -4,8 +4,8 @@ import (
 	"bytes"
 )
 
-// Limits of requests. The first three hold for everybody, the last two until
-// a connection is authenticated.
+// Request limits. The first three apply to every connection, and the last two until it is
+// authenticated.
 //
 // Rule: K-8.2.
 const (
@@ -147,7 +147,7 @@ func (f *Framer) multibulk(buf []byte) ([][]byte, int, error) {
 	n := f.pos
 	args := f.args[:0]
 	for i := 0; i < len(f.marks); i += 2 {
-		// Without room behind it: whoever appends to an argument must not write into the next.
+		// Limit the capacity, so that appending to an argument cannot overwrite the next one.
 		args = append(args, buf[f.marks[i]:f.marks[i+1]:f.marks[i+1]])
 	}
 	f.reset(args)
