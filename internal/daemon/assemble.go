@@ -103,7 +103,7 @@ func (s *startup) writePid() {
 	}
 }
 
-// change sets a directive that changed by itself, for the rewrite.
+// change sets a directive whose value startup has determined, so that the rewrite saves it.
 //
 // Rule: C-99.
 func (s *startup) change(name, value string) {
@@ -264,8 +264,8 @@ func (b backend) Look(dst []byte, cmd *command.Command, args [][]byte, proto int
 	return b.node.Look(dst, cmd, args, proto)
 }
 
-// notExecutable are those of the scripts that we may not run. The file system is
-// asked here, on the connection's goroutine, where it delays nobody else.
+// notExecutable returns the scripts that this process may not run. It checks the file system on the
+// connection's goroutine, so that it delays no other client.
 //
 // Rule: K-2.10.
 func notExecutable(scripts []string) (paths []string) {

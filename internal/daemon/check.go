@@ -184,8 +184,8 @@ func hasPath(line conf.ProxyLine) bool {
 	return strings.HasSuffix(name, "-file") || strings.HasSuffix(name, "-dir")
 }
 
-// lookHost is the real world for a look at a configuration: `dir` leads only itself
-// elsewhere, and no file is made or mended.
+// lookHost is the real host for a read-only check of a configuration. `dir` changes only how it
+// resolves paths, and it creates and repairs no file.
 type lookHost struct {
 	osHost
 	dir  string

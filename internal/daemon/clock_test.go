@@ -25,7 +25,7 @@ func TestClockKnowsSleep(t *testing.T) {
 	require.Zero(t, asked)
 
 	at.Wall += time.Hour.Milliseconds()
-	require.Zero(t, c.slept(at), "somebody has set it")
+	require.Zero(t, c.slept(at), "the wall clock was set")
 	require.Equal(t, 1, asked)
 	require.Zero(t, c.slept(at))
 	require.Equal(t, 1, asked)

@@ -90,7 +90,7 @@ func (s *startup) load(host osHost, in conf.Input) error {
 	s.sink.SetFile(cfg.Settings.LogFile)
 	s.sink.SetFormat(logging.FormatOf(cfg))
 	if cfg.Settings.SyslogEnabled {
-		// Until the log is opened for good, under the program's name.
+		// Log under the program's name until the configured log is opened.
 		s.sink.SetSyslog(logging.NewSyslog(filepath.Base(s.args[0]), "user", 0))
 	}
 	if s.from.Daemon && err == nil {

@@ -109,11 +109,11 @@ func TestDefaultPidFile(t *testing.T) {
 	}
 	dir, path, port := writeConf(t, "daemonize yes", "logfile s.log")
 	for _, p := range []string{dir, path} {
-		require.NoError(t, os.Chown(p, nobody, nobody))
+		require.NoError(t, os.Chown(p, unprivilegedID, unprivilegedID))
 	}
 	require.NoError(t, os.Chmod(filepath.Dir(dir), 0o755))
 	cmd := ourselves(dir, path)
-	cmd.Env = append(cmd.Env, asNobody+"=1")
+	cmd.Env = append(cmd.Env, asUnprivileged+"=1")
 	require.Equal(t, 0, start(t, cmd).wait())
 	awaitListener(t, port)
 	t.Cleanup(func() { killByLog(t, filepath.Join(dir, "s.log")) })

@@ -92,7 +92,7 @@ func (s *startup) makeWeb(p *service, core *sentinel.Core) {
 		return
 	}
 	looks := newLookout(p.node, core)
-	host, _ := os.Hostname() // "" is nobody's
+	host, _ := os.Hostname() // "" matches no host
 	options := web.Options{
 		Core: looks, Access: access{p.server}, History: p.history, Age: p.server.Age, Started: p.started.Load, Page: page.Handler(), Served: p.node.metrics.Served,
 		Version: Version, Address: p.ownAddress(), Hosts: []string{host, set.AnnounceIP}, Open: p.server.Open(), Pprof: set.HTTPPprof, Log: s.log,

@@ -93,7 +93,7 @@ func TestLogFormats(t *testing.T) {
 	require.Equal(t, map[string]any{"level": "warning", "msg": "+sdown master mm 1 2", "pid": "4711", "role": "sentinel", "event": "+sdown", "master": "mm", "epoch": 3.0}, line)
 }
 
-// Whoever looks has the core to himself, and is told when nothing can be seen.
+// A read-only query has exclusive access to the core, and gets an error if it cannot run.
 //
 // Rule: O-7.
 func TestLookout(t *testing.T) {
@@ -108,14 +108,14 @@ func TestLookout(t *testing.T) {
 	l.waiting.Store(maxLooking)
 	require.ErrorIs(t, look(), web.ErrBusy)
 	l.waiting.Store(0)
-	l.turn <- struct{}{} // somebody looks, and the loop does not turn
+	l.turn <- struct{}{} // a query is running, and the loop is blocked
 	ctx, stop := context.WithCancel(context.Background())
 	stop()
 	require.ErrorIs(t, l.Look(ctx, nil), web.ErrBusy)
 	require.Equal(t, 1, seen)
 }
 
-// A report that is over is a line of the log, one under way is not.
+// A finished report is logged, and one in progress is not.
 //
 // Rule: O-40.
 func TestReportsAreLogged(t *testing.T) {

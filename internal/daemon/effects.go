@@ -70,10 +70,9 @@ func (n *node) act(a sentinel.Action) {
 	}
 }
 
-// emit tells an event: to the log and, unless it is for the log only, to who
-// subscribed to it, whatever the log level is. A warning
-// makes clients yield for a while, but not one of the start, +monitor, nor a
-// line for the log, which may be about what somebody sends us.
+// emit logs an event and, unless it is log-only, publishes it to its subscribers at any log level. A
+// warning makes clients yield for a while. The exceptions are +monitor at startup, and log-only lines,
+// which remote input can cause.
 //
 // Rule: B-901, C-115.
 func (n *node) emit(e event.Event) {

@@ -22,8 +22,8 @@ import (
 // file yet.
 type osHost struct {
 	log *slog.Logger
-	// trusted is the owner of the main config file: files of his that stand
-	// where everybody can make names may be read and written as our own.
+	// trusted is the owner of the main config file. That user's files in a world-writable directory
+	// may be read and written like this process's own.
 	trusted safefile.Owners
 }
 
@@ -38,8 +38,8 @@ func (osHost) ReadFile(name string) ([]byte, error) {
 	return data, strerror.Plain(readlimit.Reason(err))
 }
 
-// ReadState reads the state file, whose name is known to all before it exists,
-// after what a crash left half written is mended.
+// ReadState reads the state file, after repairing what a crash left half written. The file's name is
+// predictable before it exists, so its owner matters.
 //
 // Rule.
 func (h osHost) ReadState(name string) ([]byte, error) {

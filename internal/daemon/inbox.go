@@ -93,7 +93,7 @@ func (in *inbox) putPeers(conn uint64, batch []sentinel.Request) bool {
 	b := in.peers[conn]
 	for b != nil && len(b.requests) >= peerWaiting && !in.closed {
 		b.room.Wait()
-		// Found anew after each wait: what was taken whole is gone from the list.
+		// Look it up again after each wait, because a batch that was taken whole has left the list.
 		b = in.peers[conn]
 	}
 	open := !in.closed
@@ -178,7 +178,7 @@ func (in *inbox) hasRequests() bool {
 	return len(in.requests) > 0
 }
 
-// close drops all that waits and lets nobody wait any more.
+// close drops all queued input and releases the goroutines that wait.
 func (in *inbox) close() {
 	in.mu.Lock()
 	defer in.mu.Unlock()

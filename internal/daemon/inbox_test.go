@@ -46,9 +46,8 @@ func TestANameIsNoWayPastTheQueueOfClients(t *testing.T) {
 	})
 }
 
-// Who floods with what Sentinels ask each other has its turn and no more: what
-// another connection asks is not far behind, and nobody waits for its backlog but
-// itself.
+// A connection that floods the inbox with peer requests gets only its turn. Another connection's
+// request follows soon, and only the flooding connection waits for its backlog.
 //
 // Rule: K-2.18.
 func TestPeersHaveTheirTurns(t *testing.T) {

@@ -140,7 +140,7 @@ func TestLooksAndStepsTakeTurns(t *testing.T) {
 					w.request(n+1, "SENTINEL", "MASTERS")
 				}
 				if n%16 == client+8 { // more would keep the loop from ever waiting
-					// Nothing that makes a warning, after which nobody may look.
+					// Cause no warning, because read-only queries are suspended after one.
 					w.front.happen(link.Event{Link: uint64(1 + n%16), Kind: link.Up, Text: "10.0.0.9"})
 					stepped.Add(1)
 				}

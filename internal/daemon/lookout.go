@@ -12,7 +12,7 @@ import (
 
 const (
 	maxLooking = 64          // who wait to look; more are told no
-	lookTime   = time.Second // for so long one waits for his turn
+	lookTime   = time.Second // how long a query waits for its turn
 )
 
 // lookout lets others than clients look at the core, between two turns of the loop.
@@ -54,8 +54,8 @@ func (l *lookout) Look(ctx context.Context, f func(c *sentinel.Core)) error {
 	return err
 }
 
-// look has the core to itself: whatever a look works out anew is no secret between
-// it and others who look.
+// look runs f with exclusive access to the core, because a read-only query may still update cached
+// results that other queries share.
 func (l *lookout) look(f func(c *sentinel.Core)) (took time.Duration, eventful bool) {
 	l.node.hand.Lock()
 	defer l.node.hand.Unlock()

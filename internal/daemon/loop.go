@@ -32,7 +32,7 @@ func (n *node) run(ctx context.Context, ready func()) error {
 	// The loop waits in the kernel, where no context wakes it.
 	defer context.AfterFunc(ctx, n.links.Wake)()
 	n.carryOut(n.outbox.Push(n.core.Start()))
-	// Before anything else is heard: it may have to vote for nobody (E-45).
+	// Handle this before any other input, because a failed probe may forbid voting (E-45).
 	if n.probe.err != nil {
 		n.saved(n.probe)
 	}
@@ -73,9 +73,9 @@ func (n *node) lastWords() {
 	}
 }
 
-// wait waits for what happens on the links, with the core out of hand: others
-// may look at it. Whoever does keeps the loop for that one answer; the lock lets
-// nobody in once the loop wants it back.
+// wait waits for link events and releases the core meanwhile, so that read-only queries can use it. A
+// query delays the loop for one reply at most, because the lock admits no other once the loop is
+// waiting for it.
 func (n *node) wait() {
 	// Asked before the lock is given up: it looks into the core.
 	until := n.until()
@@ -225,7 +225,8 @@ func (n *node) until() time.Time {
 	if !n.outbox.Full() && (n.served < len(n.requests) || n.inbox.hasRequests()) {
 		at = min(at, n.clientsAt)
 	}
-	// A turn takes a part of what peers ask, and nobody wakes the loop for the rest.
+	// A turn handles only some of the peers' requests, and nothing else would wake the loop for the
+	// rest.
 	if n.inbox.hasPeers() {
 		at = 0
 	}
@@ -297,15 +298,16 @@ func (n *node) write(now time.Duration) {
 	if !n.dirt.next(now) {
 		return
 	}
-	// As late as possible: what has changed while the last write was under way goes out with this one.
+	// Take the state as late as possible, so that this write includes what changed during the previous
+	// one.
 	state, seq := n.core.Durable()
 	n.dirt.begun(seq)
 	n.persister.jobs <- saveJob{state, seq, time.Now(), n.core.RequiredSeq()} // does not block, because no other save is in progress
 }
 
-// saved takes the result of a write: what waited for it is released, then the
-// core hears of it. After a failure what waited is released all the same,
-// unless strict-durability has it wait for the retry.
+// saved handles the result of a write: it releases the effects that waited for it, and then informs
+// the core. After a failure they are released too, unless strict-durability makes them wait for the
+// retry.
 //
 // Rule: R-8, E-43.
 func (n *node) saved(r saveResult) {

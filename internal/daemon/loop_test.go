@@ -414,8 +414,8 @@ func TestUnwantedCommandsAreNotHandled(t *testing.T) {
 	})
 }
 
-// Whoever waits for room is let go when the node ends.
-func TestEndLetsNobodyWait(t *testing.T) {
+// A goroutine that waits for room in the inbox is released when the node stops.
+func TestShutdownReleasesWaiters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		free := make(chan struct{})
 		core := &testCore{step: func(sentinel.Stamp, sentinel.Input) []sentinel.Effect {

@@ -66,8 +66,8 @@ type abort []string
 // Error joins the lines.
 func (a abort) Error() string { return strings.Join(a, "; ") }
 
-// startup is a start under way; its methods are the steps of C-46's table, in
-// the order of 7.2.4.
+// startup is the state of a starting process. Its methods are the steps of C-46's table, in the order
+// of Redis 7.2.4.
 type startup struct {
 	input conf.Input // what the configuration was loaded from
 

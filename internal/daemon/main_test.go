@@ -19,12 +19,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// asDaemon in the environment makes the test binary run Main; asNobody has it
+// asDaemon in the environment makes the test binary run Main; asUnprivileged has it
 // give up root first.
 const (
-	asDaemon = "GOSENTINEL_TEST_MAIN"
-	asNobody = "GOSENTINEL_TEST_NOBODY"
-	nobody   = 65534
+	asDaemon       = "GOSENTINEL_TEST_MAIN"
+	asUnprivileged = "GOSENTINEL_TEST_UNPRIVILEGED"
+	unprivilegedID = 65534
 )
 
 // asUnit in the environment puts the system call filter of Debian's unit on
@@ -40,8 +40,8 @@ func TestMain(m *testing.M) {
 			panic(err)
 		}
 	}
-	if os.Getenv(asNobody) != "" {
-		if err := syscall.Setuid(nobody); err != nil {
+	if os.Getenv(asUnprivileged) != "" {
+		if err := syscall.Setuid(unprivilegedID); err != nil {
 			panic(err)
 		}
 	}
@@ -51,7 +51,7 @@ func TestMain(m *testing.M) {
 // oraclePath is the original, which some texts are compared with.
 const oraclePath = "/usr/bin/redis-sentinel"
 
-// child is a Sentinel of ours, or the original, as another process.
+// child is a gosentinel or a Redis Sentinel in another process.
 type child struct {
 	t    *testing.T
 	cmd  *exec.Cmd
@@ -184,7 +184,7 @@ var nextPort = func() *atomic.Int64 {
 	return n
 }()
 
-// freePort is a TCP port of loopback that nobody uses.
+// freePort returns an unused loopback TCP port.
 func freePort(t *testing.T) int {
 	for range testPorts {
 		port := firstPort + int(nextPort.Add(1))%testPorts

@@ -93,7 +93,8 @@ type nodeOptions struct {
 	Users func() []string
 	// LoginRequired reports whether clients must authenticate. It must not block; nil leaves that to the core.
 	LoginRequired func() bool
-	// Hears is told each state that is to be written; nil for nobody. It is called on the persister's goroutine.
+	// Hears receives each state that is about to be written, on the persister's goroutine. It may be
+	// nil.
 	Hears func(*conf.State)
 	// Umask is that of the process at its start (C-106).
 	Umask fs.FileMode
@@ -104,7 +105,7 @@ type nodeOptions struct {
 	// Reserves is set if the loaded state needs disk space in reserve.
 	Reserves bool
 
-	// Watcher hears of events and reports; nil for nobody. Metrics may be nil.
+	// Watcher receives events and reports. It and Metrics may be nil.
 	Watcher watcher
 	Metrics *metrics.Process
 

@@ -40,8 +40,8 @@ type persister struct {
 	values conf.Values
 	users  func() []string
 	backup []byte            // the state file as loaded, if it is to be copied before the first write
-	hears  func(*conf.State) // is told what is written; nil = nobody is
-	jobs   chan saveJob      // the loop never has more than one under way
+	hears  func(*conf.State) // receives each state that is written; may be nil
+	jobs   chan saveJob      // the loop has at most one job in progress
 	report func(saveResult)  // called from the persister's goroutine
 
 	reloaded atomic.Pointer[conf.Config] // replaces values after SENTINEL RELOAD
@@ -59,8 +59,8 @@ const probeTime = time.Second
 // errNoAnswer is how a probe has failed that does not return within probeTime.
 var errNoAnswer = errors.New("the test write did not complete within 1 second")
 
-// start has jobs carried out until the channel is closed, a probe before them,
-// and gives its result. Behind one that hangs the jobs wait, and nobody else.
+// start runs a probe and then the jobs until the channel is closed, and returns the probe's result. A
+// probe that hangs delays only the jobs.
 //
 // Rule: E-45.
 func (p *persister) start() saveResult {
@@ -122,7 +122,7 @@ func (p *persister) do(job saveJob) saveResult {
 //
 // Rule: C-92, R-23.
 func (p *persister) write(job saveJob) error {
-	// From the disk each time, as in the original: what somebody has edited meanwhile is kept (C-93).
+	// Read the file each time, as Redis Sentinel does, so that an operator's edits are kept (C-93).
 	old, err := p.writer.Read(p.path)
 	if err != nil {
 		return err
@@ -196,7 +196,7 @@ const (
 type dirt struct {
 	newest  sentinel.Seq  // of the last change
 	tried   sentinel.Seq  // covered by the last write begun
-	busy    bool          // a job is under way
+	busy    bool          // a job is in progress
 	settled bool          // a job has come back, or the probe of the start failed
 	failing bool          // the last job failed
 	wait    time.Duration // from the last failure to the next attempt

@@ -150,7 +150,7 @@ func awaitListener(t *testing.T, port int) {
 		select {
 		case <-tick.C:
 		case <-limit:
-			require.Fail(t, "nobody listens")
+			require.Fail(t, "the process does not listen")
 		}
 	}
 }
@@ -197,7 +197,7 @@ func TestQuitShowsGoroutines(t *testing.T) {
 	}
 }
 
-// A second SIGINT while the end is under way ends the process at once.
+// A second SIGINT during shutdown ends the process immediately.
 //
 // Rule: C-50, K-7.
 func TestSecondInterrupt(t *testing.T) {

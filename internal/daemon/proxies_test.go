@@ -25,14 +25,14 @@ func TestProxyWaitsForItsPort(t *testing.T) {
 	taken, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", freePort(t)))
 	require.NoError(t, err)
 	addr := taken.Addr().String()
-	dir, path, port := writeConf(t, "#gosentinel proxy app listen "+addr, "#gosentinel proxy app master nobody")
+	dir, path, port := writeConf(t, "#gosentinel proxy app listen "+addr, "#gosentinel proxy app master unknown")
 	c := start(t, ourselves(dir, path, "--gosentinel-proxy", "app", "hold", "0"))
 	c.awaitLine("# Proxy app: cannot open the listening socket; retrying: listen: listen tcp " + addr + ": bind: address already in use")
 	require.Equal(t, "+PONG", call(t, "tcp", fmt.Sprintf("127.0.0.1:%d", port), "PING"))
 
 	require.NoError(t, taken.Close())
 	c.awaitLine(" serves " + addr)
-	require.Equal(t, "-LOADING gosentinel: no master available for 'nobody'; command not executed", call(t, "tcp", addr, "SET a b"))
+	require.Equal(t, "-LOADING gosentinel: no master available for 'unknown'; command not executed", call(t, "tcp", addr, "SET a b"))
 	proxy := func(words ...string) string {
 		v, err := testbed.Do(fmt.Sprintf("127.0.0.1:%d", port), "", append([]string{"SENTINEL", "PROXY"}, words...)...)
 		if err != nil {
@@ -41,7 +41,7 @@ func TestProxyWaitsForItsPort(t *testing.T) {
 		return v.Str + strings.Join(testbed.Texts(v), " ") + strconv.Itoa(len(v.Elems))
 	}
 	require.Equal(t, "1", proxy())
-	require.Contains(t, proxy("app"), "id app listen "+addr+" name nobody state no master is known ")
+	require.Contains(t, proxy("app"), "id app listen "+addr+" name unknown state no master is known ")
 	require.Equal(t, "ERR No such proxy", proxy("none"))
 	require.Equal(t, "ERR Unknown SENTINEL PROXY action. Use HOLD <milliseconds> or RESUME", proxy("app", "PING"))
 	require.Equal(t, "OK0", proxy("app", "HOLD", "10"))
@@ -52,18 +52,19 @@ func TestProxyWaitsForItsPort(t *testing.T) {
 	require.ErrorIs(t, err, syscall.ECONNREFUSED)
 }
 
-// A further address that is in use keeps nobody from the first one, and is served as soon as it is free.
+// A second address that is in use does not delay serving the first, and is served as soon as it is
+// free.
 //
 // Rule: P-2.
 func TestProxyServesWithoutItsOtherPort(t *testing.T) {
 	taken, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", freePort(t)))
 	require.NoError(t, err)
 	addr, other := fmt.Sprintf("127.0.0.1:%d", freePort(t)), taken.Addr().String()
-	dir, path, _ := writeConf(t, "#gosentinel proxy app listen "+addr, "#gosentinel proxy app master nobody", "#gosentinel proxy app hold 0",
+	dir, path, _ := writeConf(t, "#gosentinel proxy app listen "+addr, "#gosentinel proxy app master unknown", "#gosentinel proxy app hold 0",
 		"#gosentinel proxy app read-only-listen "+other)
 	c := start(t, ourselves(dir, path))
 	c.awaitLine("# Proxy app: cannot listen on " + other + ", read-only; retrying")
-	refusal := "-LOADING gosentinel: no master available for 'nobody'; command not executed"
+	refusal := "-LOADING gosentinel: no master available for 'unknown'; command not executed"
 	require.Equal(t, refusal, call(t, "tcp", addr, "GET a"))
 	require.NoError(t, taken.Close())
 	c.awaitLine("* Proxy app: listening on " + other + ", read-only")

@@ -16,9 +16,9 @@ import (
 type lookupFunc func(ctx context.Context, host string) ([]netip.Addr, error)
 
 const (
-	// lookupTime is how long a lookup may take, waiting for its turn included:
-	// the 5 s after which resolvers give up the first name server, and time for
-	// the second to answer. Whoever cannot wait that long does not.
+	// lookupTime limits a lookup, including the wait for its turn. It covers the 5 s after which
+	// resolvers abandon the first name server, and time for the second to reply. Callers that cannot
+	// wait that long stop waiting earlier.
 	lookupTime = 6 * time.Second
 
 	// maxLookups is how many lookups may run at once; some resolvers need a
@@ -53,7 +53,7 @@ func newResolver(lookup lookupFunc, report func(sentinel.Resolved)) *resolver {
 	}
 }
 
-// ask starts a lookup unless one of that name is under way.
+// ask starts a lookup unless one for that name is in progress.
 func (r *resolver) ask(host string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

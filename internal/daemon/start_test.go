@@ -144,7 +144,7 @@ func TestFileNotWritable(t *testing.T) {
 	require.NoError(t, os.Chmod(filepath.Dir(dir), 0o755))
 	require.NoError(t, os.Chmod(path, 0o444))
 	ours := ourselves(dir, path)
-	ours.Env = append(ours.Env, asNobody+"=1")
+	ours.Env = append(ours.Env, asUnprivileged+"=1")
 	c := start(t, ours)
 	require.Equal(t, 1, c.wait())
 	require.Equal(t, []string{"# Sentinel config file " + path + " is not writable: Permission denied. Exiting..."}, logtest.Messages(c.stdout()))
@@ -152,7 +152,7 @@ func TestFileNotWritable(t *testing.T) {
 	// A state file takes its place; it need not exist.
 	state := filepath.Join(dir, "state.conf")
 	ours = ourselves(dir, path, "--sentinel", "state-config-file", "s.state", "--port", "0")
-	ours.Env = append(ours.Env, asNobody+"=1")
+	ours.Env = append(ours.Env, asUnprivileged+"=1")
 	c = start(t, ours)
 	require.Equal(t, 1, c.wait())
 	require.Contains(t, c.stdout(), "Configured to not listen anywhere")

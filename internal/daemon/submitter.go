@@ -5,13 +5,13 @@ import (
 	"gosentinel/sentinel"
 )
 
-// requester is somebody whose requests the loop handles: the listener, and
-// whoever asks beside it. The loop alone calls its methods, which must not block.
+// requester is a source of requests for the loop, such as the listener. Only the loop calls its
+// methods, which must not block.
 type requester interface {
 	// Respond answers the command that was submitted as id.
 	Respond(id uint64, v resp.Value)
-	// Wanted tells whether the command that was submitted as id is to be
-	// handled now; if not, it is submitted again or nobody waits for it.
+	// Wanted reports whether the command that was submitted as id is to be handled now. If not, it is
+	// submitted again or its client no longer waits.
 	Wanted(id uint64) bool
 }
 
@@ -64,7 +64,7 @@ func (n *node) wanted(id sentinel.ReqID) bool {
 	return from.Wanted(own)
 }
 
-// respond gives an answer to whoever asked.
+// respond passes a reply to its requester.
 func (n *node) respond(id sentinel.ReqID, v resp.Value) {
 	from, own := n.requesterOf(id)
 	from.Respond(own, v)

@@ -57,8 +57,8 @@ func (n *notifySocket) fill() {
 	}
 }
 
-// What systemd hears, in order, from us and from the original; under systemd
-// nobody becomes a daemon.
+// The notifications that systemd receives, in order, from gosentinel and from Redis Sentinel. Neither
+// daemonizes under systemd.
 //
 // Rule: C-120, C-123, C-124, C-99.
 func TestSystemd(t *testing.T) {
@@ -148,7 +148,7 @@ func TestUpstart(t *testing.T) {
 	require.Equal(t, "# upstart supervision requested, but UPSTART_JOB not found!", startText(c.stdout())[0])
 }
 
-// Rule: C-122: with `no`, the default, nobody is told.
+// Rule: C-122: with `no`, the default, no supervisor is notified.
 func TestUnsupervised(t *testing.T) {
 	for _, mode := range []string{"no", "auto"} {
 		dir, path, _ := writeConf(t, "supervised "+mode, "port 0")

@@ -152,7 +152,7 @@ func TestTLSFileErrors(t *testing.T) {
 	}
 	for name, edit := range map[string]func(s *conf.TLS){
 		"a missing CA directory beside a file": func(s *conf.TLS) { s.CACertDir = "nope" },
-		"no CA, nobody asks":                   func(s *conf.TLS) { s.CACertFile, s.AuthClients = "", "no" },
+		"no CA and no client authentication":   func(s *conf.TLS) { s.CACertFile, s.AuthClients = "", "no" },
 		"the sample's ciphers":                 func(s *conf.TLS) { s.Ciphers = "DEFAULT:!MEDIUM" },
 		"a DH file that is missing":            func(s *conf.TLS) { s.DHParamsFile = "nope" },
 	} {

@@ -53,7 +53,7 @@ func TestUnderDebiansUnit(t *testing.T) {
 	door := freePort(t)
 	dir, path, port := writeConf(t, "daemonize yes", "pidfile s.pid", "logfile s.log", "server_cpulist 0", "oom-score-adj yes",
 		"unixsocket s.sock", "maxclients 100000000",
-		fmt.Sprintf("#gosentinel proxy app listen 127.0.0.1:%d", door), "#gosentinel proxy app master nobody", "#gosentinel proxy app hold 0")
+		fmt.Sprintf("#gosentinel proxy app listen 127.0.0.1:%d", door), "#gosentinel proxy app master unknown", "#gosentinel proxy app hold 0")
 	manager := listenNotify(t, filepath.Join(dir, "notify"))
 	cmd := ourselves(dir, path, "--supervised", "systemd", "--daemonize", "no")
 	cmd.Env = append(cmd.Env, "NOTIFY_SOCKET="+manager.path, asUnit+"=1")
@@ -74,7 +74,7 @@ func TestUnderDebiansUnit(t *testing.T) {
 // The filter does kill.
 func TestUnitFilterWorks(t *testing.T) {
 	cmd := ourselves(t.TempDir())
-	cmd.Env = append(cmd.Env, asUnit+"=1", asNobody+"=1")
+	cmd.Env = append(cmd.Env, asUnit+"=1", asUnprivileged+"=1")
 	c := start(t, cmd)
 	require.Equal(t, -1, c.wait())
 	require.Equal(t, syscall.SIGSYS, c.cmd.ProcessState.Sys().(syscall.WaitStatus).Signal())

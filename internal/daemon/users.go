@@ -70,7 +70,7 @@ func loadUserFile(users *acl.Users, shown, path string) error {
 	return nil
 }
 
-// abortOf ends the start with the log lines of an error of the users.
+// abortOf turns an error in the ACL users into a startup failure with its log lines.
 func abortOf(err error) error {
 	if lines, ok := errors.AsType[*acl.LoadError](err); ok {
 		return abort(lines.Lines)

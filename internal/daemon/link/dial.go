@@ -73,9 +73,9 @@ func (l *link) connect(to netip.AddrPort) error {
 		}
 	}
 	if l.set.source.IsValid() {
-		// The choice of our own port is left to connect: with thousands of
-		// connections from one address, bind searches long for a port that
-		// nobody has, and there are fewer of them than connections.
+		// Leave the choice of the local port to connect. With thousands of connections from one
+		// address, bind takes long to find an unused port, and there are fewer such ports than
+		// connections.
 		platform.DeferPortChoice(fd)
 		if err := unix.Bind(fd, sockaddr(l.set.source)); err != nil {
 			return err

@@ -50,9 +50,9 @@ type link struct {
 	generation uint32    // of the socket
 	phase      phase
 	pubsub     bool
-	mute       bool // nobody wants its replies
+	mute       bool // its replies are discarded
 	abortive   bool // nothing is delivered after its end
-	hungUp     bool // nobody wants to hear of it any more
+	hungUp     bool // the core has closed it and wants no further events
 	heard      bool // the far end has sent something
 	dirty      bool // in Set.dirty
 	unread     bool // in Set.unread
@@ -63,7 +63,7 @@ type link struct {
 	want       int          // bytes that in must hold for another try to decode
 	part       resp.Partial // how far in has been followed
 
-	endsAt time.Time // when it ends by itself, if it is in Set.timed
+	endsAt time.Time // when it times out, if it is in Set.timed
 	place  int       // in Set.timed, from 1; 0 = not there
 }
 
@@ -127,7 +127,8 @@ func (l *link) queue(tag uint64, cmds [][]string) {
 	switch {
 	case l.unanswered.n > maxUnanswered:
 		l.drop("too many unanswered commands")
-	// An instance that reads nothing must not grow our memory: it is dialled anew.
+	// A server that reads nothing must not grow this process's memory, so the link is dropped and
+	// redialled.
 	case len(l.out) > maxQueuedBytes:
 		l.drop("too many commands queued")
 	case l.phase == open && !l.dirty:

@@ -216,7 +216,7 @@ func TestFailedDials(t *testing.T) {
 		ours    bool
 		reason  string
 	}{
-		{"nobody listens", DialOptions{IP: "127.0.0.1", Port: closed, Timeout: patience}, "", true, false, "Connection refused"},
+		{"closed port", DialOptions{IP: "127.0.0.1", Port: closed, Timeout: patience}, "", true, false, "Connection refused"},
 		{"no answer", DialOptions{IP: "127.0.0.1", Port: full(t), Timeout: 20 * time.Millisecond}, "", false, false, "Connection timed out"},
 		{"a name is not looked up", DialOptions{IP: "localhost", Port: closed, Timeout: patience}, "", false, false,
 			`ParseAddr("localhost"): unable to parse IP`},
@@ -232,7 +232,7 @@ func TestFailedDials(t *testing.T) {
 			b.Send(3, 1, [][]string{{"PING"}})
 			b.Flush()
 			require.Equal(t, Event{Link: 3, Kind: Down, Refused: tc.refused, Ours: tc.ours, Text: tc.reason}, b.next())
-			b.Send(3, 2, [][]string{{"PING"}}) // to nobody
+			b.Send(3, 2, [][]string{{"PING"}}) // the link is down
 			b.Hangup(3)
 		})
 	}
@@ -501,7 +501,7 @@ func TestMuteLink(t *testing.T) {
 	served := make(chan struct{})
 	port := server(t, func(c net.Conn) {
 		r := redcon.NewReader(c)
-		io.WriteString(c, "-ERR nobody has asked\r\nrubbish\r\n")
+		io.WriteString(c, "-ERR unsolicited reply\r\nrubbish\r\n")
 		for range 2 {
 			if _, err := readRequest(r); err != nil {
 				return

@@ -66,7 +66,7 @@ func (l *link) take(b []byte) {
 		if len(l.in) < l.want {
 			return
 		}
-		// Decoding anew after each byte of a reply that trickles would cost its square.
+		// Decoding again after each byte of a slowly arriving reply would take quadratic time.
 		if l.want = l.part.Want(l.in, limits); len(l.in) < l.want {
 			return
 		}
@@ -75,7 +75,7 @@ func (l *link) take(b []byte) {
 	for len(b) > 0 {
 		n, err := l.next(b)
 		if errors.Is(err, resp.ErrShort) {
-			// It begins anew: what it followed ended with the reply before.
+			// Reset the partial state, which belonged to the previous reply.
 			l.part = resp.Partial{}
 			l.want = l.part.Want(b, limits)
 			break

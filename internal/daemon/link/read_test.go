@@ -147,8 +147,8 @@ func TestWaitEnds(t *testing.T) {
 	}
 }
 
-// What is there of a reply is not decoded again for each byte that trickles in:
-// the values would be made anew each time.
+// A partial reply is not decoded again for each byte that arrives, which would allocate its values
+// each time.
 func TestATrickledReplyIsDecodedOnce(t *testing.T) {
 	reply := resp.Append(nil, 2, resp.List(slices.Repeat([]resp.Value{resp.Int(1)}, limits.Elems)...))
 	l, events := told(t, false)

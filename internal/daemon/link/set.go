@@ -130,7 +130,7 @@ type Set struct {
 	unread     []*link          // those whose socket has more to read
 	ended      []ending         // those whose Down is to be told
 	checks     []uint64         // those whose state is to be told
-	timed      timed            // those that end by themselves
+	timed      timed            // the links that have a deadline
 	buffers    buffers
 	in         [readSize]byte
 	found      []epoll.Event // by Wait, for Tell
@@ -170,7 +170,7 @@ func (s *Set) Wait(until time.Time) {
 	if len(s.timed) > 0 && s.timed[0].endsAt.Before(until) {
 		until = s.timed[0].endsAt
 	}
-	// Edge-triggered: nobody will tell again of what was left unread.
+	// Polling is edge-triggered, so the kernel will not report unread data again.
 	busy := len(s.unread)+len(s.ended)+len(s.checks) > 0
 	s.found = s.waiter.Wait(until, busy)
 }
@@ -232,7 +232,7 @@ func (s *Set) expire() {
 func (s *Set) tellEnded() {
 	for i := 0; i < len(s.ended); i++ {
 		e := s.ended[i]
-		// Hung up between its end and now: nobody wants to hear of it any more.
+		// The link was hung up after it ended, so its event is no longer wanted.
 		if e.link.hungUp {
 			continue
 		}
@@ -315,7 +315,7 @@ func (s *Set) endAt(l *link, at time.Time) {
 	}
 }
 
-// endless has a link no longer end by itself.
+// endless removes a link's deadline.
 func (s *Set) endless(l *link) {
 	if l.place > 0 {
 		heap.Remove(&s.timed, l.place-1)

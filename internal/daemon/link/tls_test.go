@@ -19,8 +19,8 @@ import (
 	"gosentinel/internal/wire/resp"
 )
 
-// certificate makes a key and a certificate for it, signed by parent or, if
-// that is nil, by itself.
+// certificate creates a key and a certificate that is signed by parent, or self-signed if parent is
+// nil.
 func certificate(t *testing.T, name string, parent *tls.Certificate) tls.Certificate {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	require.NoError(t, err)

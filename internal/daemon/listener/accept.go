@@ -29,7 +29,7 @@ const (
 
 const (
 	acceptRetry      = 100 * time.Millisecond // after a failed accept (no descriptors left, ...)
-	refusalTimeout   = time.Second            // for telling somebody why
+	refusalTimeout   = time.Second            // for sending a refused client the reason
 	maxRefusals      = spareFiles / 2         // TLS clients being told at a time, each with a descriptor; more are closed untold
 	handshakeTimeout = 10 * time.Second
 )
@@ -60,7 +60,7 @@ func (s *Server) admit(conn net.Conn, external bool) *client {
 		c.in.limit = min(c.in.limit, maxExternalRequest)
 	}
 	c.logAccepted()
-	s.usersMu.RLock() // until it is listed: whoever changes users sees it, or it sees the change
+	s.usersMu.RLock() // held until the client is listed, so a change of users either sees the client or is seen by it
 	c.user.Store(loginOf(s.o.Users.User(acl.DefaultUser)))
 	c.authenticated.Store(s.open.Load())
 	s.mu.Lock()
@@ -96,7 +96,7 @@ func keepalive(period time.Duration) net.KeepAliveConfig {
 	return net.KeepAliveConfig{Enable: true, Idle: period, Interval: max(period/3, time.Second), Count: 3}
 }
 
-// refuse tells why and closes. Nothing is read, and nobody waits for it.
+// refuse sends the reason and closes the connection. It reads nothing and does not block the caller.
 func (s *Server) refuse(conn net.Conn, text string) {
 	s.stats.rejected.Add(1)
 	tell := func() {

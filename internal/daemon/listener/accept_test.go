@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Whoever lists, kills or deletes clients sees none that is not complete: one
-// that was in the list before it had a user ended the process.
+// Commands that list, kill or delete clients see only fully initialized ones. A client that was listed
+// before it had a user once crashed the process.
 func TestClientsAreCompleteWhenListed(t *testing.T) {
 	w := start(t)
 	admin := w.dial()

@@ -9,19 +9,18 @@ import (
 )
 
 const (
-	// maxOwed is how many replies a connection of another Sentinel is owed at
-	// most before it is read on (K-2.18).
+	// maxOwed is the number of pending replies at which a peer's connection is no longer read
+	// (K-2.18).
 	maxOwed = 4096
 	// maxLateArgs is the size in bytes of the largest request that others may
 	// overtake: what a Sentinel sends is far smaller.
 	maxLateArgs = 1 << 10
 )
 
-// asyncReplies are the replies that are owed to another Sentinel, or to whoever sends
-// what Sentinels send. It uses one connection for all its masters, and an answer that shows a vote waits for the
-// disk: what it asks behind that goes to the loop meanwhile. The replies come in
-// order all the same; a goroutine that exists only as long as some are owed
-// sends them (see client.sendAsyncReplies).
+// asyncReplies are the pending replies to another Sentinel, or to any client that sends peer commands.
+// A peer uses one connection for all its masters, and a reply that shows a vote waits for the disk, so
+// later requests go to the loop meanwhile. The replies are still sent in order, by a goroutine that
+// exists only while some are pending (see client.sendAsyncReplies).
 type asyncReplies struct {
 	owed  atomic.Int32  // replies that are not yet in the output queue
 	fewer chan struct{} // they became fewer
@@ -48,12 +47,12 @@ func (k *known) ofPeers(cmd *command.Command) bool {
 // repliesOnly tells whether the connection gets replies only, all of them.
 func (c *client) repliesOnly() bool { return c.subs.count() == 0 && !c.muted && c.skip == 0 }
 
-// owesReplies tells whether replies are owed: what is said now would overtake them.
+// owesReplies reports whether replies are pending, which a direct reply would overtake.
 func (c *client) owesReplies() bool { return c.async != nil && c.async.owed.Load() > 0 }
 
 // submit is submitAndWait, but does not wait for the replies if they may be late.
 func (c *client) submit() {
-	// The order of replies is that of requests, whoever sends them.
+	// Replies keep the order of the requests, whichever goroutine sends them.
 	switch n := len(c.requests); {
 	case n == 0:
 		return
@@ -74,14 +73,14 @@ func (c *client) submit() {
 	c.submitted()
 }
 
-// pongLate answers PING behind the replies that are owed; false if it can be
-// answered as always.
+// pongLate queues the reply to PING behind the pending replies. It returns false if PING can be
+// handled as usual.
 func (c *client) pongLate(args [][]byte) bool {
 	if len(c.requests) == 0 && !c.owesReplies() || len(args) > 2 || !c.repliesOnly() || c.stale() {
 		return false
 	}
 	c.submit()
-	// By now submit may have waited for all, and nothing is owed that it would have to come behind.
+	// submit may have waited for all replies, in which case none is pending any more.
 	if !c.owesReplies() || !c.awaitOwed(maxOwed-1) {
 		return false
 	}
@@ -90,7 +89,7 @@ func (c *client) pongLate(args [][]byte) bool {
 	return true
 }
 
-// owe puts replies behind those that are owed.
+// owe queues replies behind the pending ones.
 func (c *client) owe(b *batch) {
 	if c.async == nil {
 		c.async = &asyncReplies{fewer: make(chan struct{}, 1)}
@@ -108,8 +107,8 @@ func (c *client) owe(b *batch) {
 	}
 }
 
-// awaitOwed waits until no more than most replies are owed; false if the
-// connection ended first.
+// awaitOwed waits until no more than most replies are pending. It returns false if the connection
+// ended first.
 func (c *client) awaitOwed(most int) bool {
 	if c.async == nil {
 		return true
@@ -139,9 +138,9 @@ func (l *asyncReplies) next() *batch {
 	return b
 }
 
-// sendAsyncReplies is the goroutine that sends what is owed. It never has the client's
-// turn: while anything is owed the connection's goroutine says nothing, does
-// not change its protocol and leaves c.answered alone.
+// sendAsyncReplies is the goroutine that sends the pending replies. It never takes the client's turn:
+// while replies are pending, the connection's goroutine sends nothing, does not change the protocol
+// and leaves c.answered alone.
 func (c *client) sendAsyncReplies() {
 	for b := c.async.next(); b != nil; b = c.async.next() {
 		var text []byte
@@ -167,7 +166,7 @@ func (c *client) sendAsyncReplies() {
 			told++
 		}
 		pass()
-		// Who does not read his answers gets no further ones made ready.
+		// Prepare no further replies for a client that does not read them.
 		c.awaitRoom()
 	}
 }

@@ -22,7 +22,7 @@ type held struct {
 	list []Request
 }
 
-// hold has the loop answer nothing by itself.
+// hold stops the loop from replying automatically.
 func (w *world) hold() *held {
 	h := &held{w: w}
 	w.loop.do(func() { w.loop.answer = func(_ *loop, r Request) { h.list = append(h.list, r) } })
@@ -172,7 +172,7 @@ func TestLateRepliesAreNotKeptBack(t *testing.T) {
 	u.expect(":2\r\n")
 }
 
-// Whatever else comes on the connection has its turn behind what is owed.
+// Any other command on the connection is answered after the pending replies.
 func TestLateRepliesComeFirst(t *testing.T) {
 	w := start(t)
 	w.loop.do(func() { w.s.Show("m", "h", 1, false) })
@@ -317,7 +317,7 @@ func TestMutedPeerWaits(t *testing.T) {
 	}
 }
 
-// A connection is owed so many replies and no more.
+// The number of pending replies per connection is limited.
 func TestMaxOwed(t *testing.T) {
 	w := start(t)
 	u := w.dial().peer()
@@ -364,8 +364,7 @@ func TestMaxOwedPongs(t *testing.T) {
 	u.expect(want.String() + strings.Repeat("+PONG\r\n", pings))
 }
 
-// A connection that is killed while replies are owed leaves nothing behind, be
-// it at the limit or not.
+// A connection that is killed with pending replies leaks nothing, whether or not it is at the limit.
 func TestKillWhileRepliesAreOwed(t *testing.T) {
 	w := start(t)
 	h := w.hold()
@@ -389,7 +388,7 @@ func TestKillWhileRepliesAreOwed(t *testing.T) {
 	}
 }
 
-// Who shuts its side, or makes a mistake, gets what is owed first.
+// A client that shuts down its side, or sends an invalid request, first gets its pending replies.
 func TestOwedAtTheEnd(t *testing.T) {
 	w := start(t)
 	h := w.hold()

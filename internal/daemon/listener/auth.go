@@ -53,10 +53,9 @@ func authCommand(c *client, _ *command.Command, args [][]byte) {
 	c.say(resp.OK)
 }
 
-// authenticate makes the client the user of that name, if the password is
-// right; if not, it stays who it is and the attempt is logged. It is one step for
-// whoever changes users: who ends the sessions of a user finds this one, or the
-// user is not found here.
+// authenticate logs the client in as the named user if the password is right. Otherwise the client
+// keeps its user, and the attempt is logged. It is atomic with respect to changes of users: a command
+// that ends a user's sessions either finds this one, or has removed the user before this lookup.
 //
 // Rule: K-6.4.
 func (c *client) authenticate(name, password []byte, object string) bool {
@@ -143,8 +142,8 @@ func helloCommand(c *client, _ *command.Command, args [][]byte) {
 	))
 }
 
-// maxName bounds in bytes what a connection calls itself or its library, which
-// CLIENT LIST shows to whoever asks. The original has no such limit.
+// maxName limits, in bytes, the name of a connection or its library, which CLIENT LIST shows to other
+// clients. Redis Sentinel has no such limit.
 const maxName = 1 << 10
 
 const longNameText = "ERR Client names cannot be longer than 1024 bytes."

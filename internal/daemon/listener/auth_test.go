@@ -66,7 +66,7 @@ func TestAuthWithoutPassword(t *testing.T) {
 	u := start(t).dial()
 	u.ask("AUTH x", "-ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?\r\n")
 	u.ask("AUTH default anything", "+OK\r\n")
-	u.ask("AUTH nobody x", wrongPass)
+	u.ask("AUTH unknown x", wrongPass)
 	u.ask("ACL WHOAMI", "$7\r\ndefault\r\n")
 }
 
@@ -220,7 +220,7 @@ func TestUsersChange(t *testing.T) {
 	admin.ask("ACL SETUSER bob badrule", "-ERR Error in ACL SETUSER modifier 'badrule': Syntax error\r\n")
 	admin.ask(`ACL SETUSER "a b"`, "-ERR Usernames can't contain spaces or null characters\r\n")
 	admin.ask("ACL DELUSER default", "-ERR The 'default' user cannot be removed\r\n")
-	admin.ask("ACL DELUSER bob nobody", ":1\r\n")
+	admin.ask("ACL DELUSER bob unknown", ":1\r\n")
 	listening.closed()
 	quiet.closed()
 	admin.ask("ACL SETUSER me on nopass +@all", "+OK\r\n")
@@ -236,7 +236,7 @@ func TestACLCommands(t *testing.T) {
 	u.ask("ACL SETUSER u on nopass +ping", "+OK\r\n")
 	u.ask("ACL DRYRUN u ping", "+OK\r\n")
 	u.ask("ACL DRYRUN u role", bulkText("User u has no permissions to run the 'role' command"))
-	u.ask("ACL DRYRUN nobody ping", "-ERR User 'nobody' not found\r\n")
+	u.ask("ACL DRYRUN unknown ping", "-ERR User 'unknown' not found\r\n")
 	u.ask("ACL DRYRUN u get", "-ERR Command 'get' not found\r\n")
 	u.ask("ACL DRYRUN u role x", "-ERR wrong number of arguments for 'role' command\r\n")
 	u.ask("ACL CAT nosuch", "-ERR Unknown category 'nosuch'\r\n")

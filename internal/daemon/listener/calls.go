@@ -72,7 +72,7 @@ func (cs *calls) open(b *batch, n int) (first uint64) {
 	return b.key << batchShift
 }
 
-// drop forgets a batch whose answers nobody wants any more.
+// drop forgets a batch whose replies are no longer wanted.
 func (cs *calls) drop(b *batch) {
 	cs.mu.Lock()
 	delete(cs.waiting, b.key)
@@ -81,7 +81,7 @@ func (cs *calls) drop(b *batch) {
 
 // take gives the answer at place i, and whether it is there.
 func (cs *calls) take(b *batch, i int) (answer, bool) {
-	// When all are there nobody writes to them any more.
+	// Once all replies have arrived, the loop no longer writes to them.
 	if b.left.Load() == 0 {
 		return b.answers[i], true
 	}

@@ -134,7 +134,7 @@ func clientUnpause(c *client, _ *command.Command, _ [][]byte) {
 	c.say(resp.OK)
 }
 
-// clientUnblock finds nobody: no command of a Sentinel blocks.
+// clientUnblock never finds a blocked client, because no Sentinel command blocks.
 func clientUnblock(c *client, _ *command.Command, args [][]byte) {
 	switch {
 	case len(args) > 4:

@@ -171,7 +171,7 @@ func TestPause(t *testing.T) {
 	began := time.Now()
 	b.send("PING 1\r\nROLE\r\n")
 	a.send("CLIENT UNPAUSE\r\n")
-	eventually(t, func() bool { return w.s.stats.blocked.Load() == 2 }, "nobody waits")
+	eventually(t, func() bool { return w.s.stats.blocked.Load() == 2 }, "the clients are not blocked")
 	require.Contains(t, w.s.all()[1].line(), " flags=b ")
 	b.expect("$1\r\n1\r\n*2\r\n$8\r\nsentinel\r\n*0\r\n")
 	require.GreaterOrEqual(t, time.Since(began), 1950*time.Millisecond)
@@ -187,7 +187,7 @@ func TestPause(t *testing.T) {
 	a.ask("CLIENT UNPAUSE", "+OK\r\n")
 	b.expect(":1\r\n")
 
-	// Whoever goes away while parked is noticed, and can be killed.
+	// A paused client that disconnects is noticed, and a paused client can be killed.
 	a.ask("CLIENT PAUSE 100000 WRITE", "+OK\r\n")
 	b.send("PUBLISH a b\r\n")
 	eventually(t, func() bool { return w.s.stats.blocked.Load() == 1 }, "PUBLISH does not wait")

@@ -204,8 +204,8 @@ func (c *client) kill() {
 	_ = c.raw.Control(func(fd uintptr) { _ = unix.Shutdown(int(fd), unix.SHUT_RDWR) })
 }
 
-// die has nobody wait for the client, or queue anything for it, any more; false if
-// that was so.
+// die marks the client as dead, so that no goroutine waits for it or queues output for it. It returns
+// false if the client was already dead.
 func (c *client) die() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

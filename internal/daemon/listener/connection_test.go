@@ -109,8 +109,8 @@ func endings(t *testing.T, w *world) {
 	eventually(t, func() bool { return w.s.connected() == 0 }, "clients remain")
 }
 
-// A client that asks without reading the answers keeps nobody waiting.
-func TestWhoDoesNotReadKeepsNobodyWaiting(t *testing.T) {
+// A client that sends requests without reading the replies delays no other client.
+func TestClientThatDoesNotReadDelaysNoOther(t *testing.T) {
 	w := start(t)
 	w.loop.do(func() { w.s.Show("large", strings.Repeat("x", 32<<10), 6379, false) })
 	u := w.dial()

@@ -9,8 +9,7 @@ import (
 	"syscall"
 )
 
-// verbose logs a line at level verbose; text is called only if somebody reads
-// such lines.
+// verbose logs a line at level verbose. It calls text only if that level is enabled.
 func (s *Server) verbose(text func() string) {
 	if s.log.Enabled(context.Background(), levelVerbose) {
 		s.log.Log(context.Background(), levelVerbose, text())

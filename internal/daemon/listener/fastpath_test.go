@@ -31,7 +31,7 @@ func TestLooksNeedNoLoop(t *testing.T) {
 
 	w.loop.looks.Store(false)
 	u.ask("SENTINEL MASTERS\r\nROLE\r\nINFO sentinel", "*0\r\n"+role+bulkText("# Sentinel\r\nsentinel_masters:0\r\n"))
-	require.NotEmpty(t, w.loop.sizes(), "what nobody may look at goes to the loop")
+	require.NotEmpty(t, w.loop.sizes(), "without read-only access, queries go to the loop")
 }
 
 // What is not a plain question and answer goes to the loop although a look would
@@ -78,8 +78,8 @@ func TestLooksAreChecked(t *testing.T) {
 	require.Equal(t, errors+1, w.s.stats.errors.Load())
 }
 
-// A client that does not read what it has asked for gets no more made than one
-// read's worth, and keeps nobody waiting.
+// For a client that does not read its replies, at most one read's worth is prepared, and no other
+// client is delayed.
 func TestLooksAreNotPiledUp(t *testing.T) {
 	w := start(t)
 	w.loop.looks.Store(true)

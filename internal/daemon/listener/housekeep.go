@@ -76,7 +76,7 @@ func (s *Server) evict(now time.Duration) {
 	}
 }
 
-// sweep closes whoever is to be closed at this time.
+// sweep closes the clients that have timed out or stayed over their soft output limit.
 //
 // Rule: K-6.1 (timeout), K-8.3.
 func (s *Server) sweep(now time.Duration) {

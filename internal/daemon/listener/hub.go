@@ -22,9 +22,9 @@ const (
 	maxQueuedBytes = 64 << 20
 )
 
-// hub brings messages to subscribers. Publish only queues; one goroutine
-// matches channels and patterns, puts messages into the clients' queues and
-// writes what their sockets take. A client that does not read delays nobody.
+// hub delivers messages to subscribers. Publish only queues them. One goroutine matches channels and
+// patterns, queues the messages for the clients and writes what their sockets accept. A client that
+// does not read delays no other.
 type hub struct {
 	s    *Server
 	wake chan struct{}
@@ -81,8 +81,8 @@ func (h *hub) init(s *Server) {
 	h.heard = make(map[string]map[string]*topic)
 }
 
-// ownChannels begins the names of channels that no original has: who listens to all
-// events, by a pattern, is to hear nothing that he does not know.
+// ownChannels is the prefix of the channels that Redis Sentinel lacks. They match no pattern, so that
+// a client that subscribes to all events gets no unfamiliar messages.
 //
 // Rule: P-24, R-13.
 const ownChannels = "__gosentinel__:"
@@ -153,7 +153,7 @@ func (h *hub) run() {
 	}
 }
 
-// finish releases whoever waits, at the end.
+// finish releases all waiting goroutines at shutdown.
 func (h *hub) finish() {
 	h.mu.Lock()
 	h.done = ^uint64(0)
@@ -174,10 +174,9 @@ func (h *hub) giveUp() {
 	}
 }
 
-// deliver puts an event into the queues of its subscribers: those of the
-// channel first, then those of patterns. What patterns match a channel is known
-// but for its first event: who subscribes finds out for himself (joinPattern), so
-// that the patterns of one, however many, delay the events of nobody else.
+// deliver queues an event for its subscribers: first those of the channel, then those of patterns. The
+// patterns that match a channel are cached after its first event. A new subscriber matches its own
+// pattern (joinPattern), so one client's patterns, however many, do not delay the others' events.
 func (h *hub) deliver(ev event) {
 	h.topics.RLock()
 	defer h.topics.RUnlock()
@@ -281,8 +280,8 @@ func (h *hub) joinPattern(name string, c *client) {
 	}
 }
 
-// joinKnown adds a client to a pattern if somebody has subscribed to it already,
-// and gives the channels to match it with if not.
+// joinKnown adds a client to a pattern that already has a subscriber. Otherwise it returns the
+// channels to match the pattern against.
 func (h *hub) joinKnown(name string, c *client) (names []string, there bool) {
 	h.topics.Lock()
 	defer h.topics.Unlock()

@@ -113,7 +113,7 @@ func TestOwnPushesFollowTheReply(t *testing.T) {
 }
 
 // Rule: K-5, K-8.3: a subscriber that does not read is dropped at its limit and
-// delays nobody.
+// delays no other client.
 func TestStuckSubscriber(t *testing.T) {
 	w := start(t, func(o *Options) { o.OutputPubSub = OutputLimit{Hard: 1 << 20} })
 	stuck, good := w.dial(), w.dial()

@@ -19,8 +19,8 @@ const (
 // to at most an eighth of it.
 const announcedRatio = 32
 
-// input is what a client has sent and nobody has taken yet. It belongs to the
-// connection's goroutine.
+// input is what a client has sent and the server has not yet consumed. It belongs to the connection's
+// goroutine.
 type input struct {
 	buf    []byte // buf[start:] is not framed yet
 	start  int

@@ -206,7 +206,7 @@ func TestLongRepliesAreMadeOneByOne(t *testing.T) {
 	require.Equal(t, append(slices.Repeat([]int{1}, 21), 19), w.loop.sizes())
 }
 
-// A large request takes its room along; order and answers are as ever.
+// A large request takes its buffer with it. The order and the replies are unchanged.
 func TestLargeRequests(t *testing.T) {
 	w := start(t)
 	u := w.dial()

@@ -17,12 +17,12 @@ const (
 	entryWeight = 32       // what a queued message costs beside its bytes
 )
 
-// output is what waits to be sent to a client, guarded by client.mu. Whoever
-// sets writing may write to the socket, and nobody else.
+// output is the data that waits to be sent to a client, guarded by client.mu. Only the goroutine that
+// has set writing may write to the socket.
 type output struct {
 	queue   [][]byte   // messages are shared between subscribers: never written to
 	held    []*message // messages that come after the reply being made (K-2.0)
-	pending int64      // bytes of both, and of a write under way
+	pending int64      // bytes in both, and in the write in progress
 	keeping int64      // of them bytes of held
 	making  int64      // bytes of the long reply that is being made, sent or not
 	holding bool       // a command of a subscriber is being answered
@@ -32,7 +32,7 @@ type output struct {
 	counted bool // in Server.stats.overSoft
 	since   time.Duration
 	moved   time.Duration // when the socket took something last, to a second
-	wait    chan struct{} // closed when something was sent; nil if nobody waits
+	wait    chan struct{} // closed when something was sent; nil if no goroutine waits
 
 	try   func(fd uintptr) bool // writes tryB
 	tryB  []byte
@@ -102,7 +102,7 @@ func (c *client) push(m *message) (pump bool) {
 		o.queue = append(o.queue, b)
 	}
 	o.over = c.beyondLimit(c.s.stats.clock())
-	// Whoever writes, or releases, finds it in the queue.
+	// The goroutine that writes, or that releases the held messages, will find it in the queue.
 	if o.dirty || (o.holding || o.writing) && !o.over {
 		return false
 	}
@@ -172,7 +172,7 @@ func (c *client) flush() bool {
 		c.mu.Unlock()
 		return true
 	}
-	// Somebody writes, or something waits: the reply takes its place behind it.
+	// A write is in progress or output is queued, so the reply goes behind it.
 	if len(o.queue) > 0 || o.writing || !c.plain && c.limit() != (OutputLimit{}) {
 		c.commit()
 		if o.over = o.over || c.beyondLimit(c.now); o.over {
@@ -346,7 +346,8 @@ func (c *client) next() []byte {
 	defer c.mu.Unlock()
 	o := &c.output
 	if len(o.queue) == 0 || c.dead.Load() {
-		// Under the lock, so that who queues next sees that nobody writes, and does it.
+		// This happens under the lock, so the next goroutine that queues output sees that no write is
+		// in progress, and starts one.
 		o.writing = false
 		c.wakeWaiter()
 		return nil

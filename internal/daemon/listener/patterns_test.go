@@ -12,8 +12,8 @@ import (
 	"gosentinel/internal/wire/command"
 )
 
-// Patterns are matched with a channel once, whoever subscribes to them when: what
-// is remembered is what Glob says.
+// Each pattern is matched against a channel once. The cached result equals Glob's in any order of
+// subscriptions.
 //
 // Rule: K-5.
 func TestPatternsAreRememberedRight(t *testing.T) {
@@ -71,7 +71,7 @@ func TestPatternsAreRememberedRight(t *testing.T) {
 // others nothing: what is to be matched for them is matched before.
 //
 // Rule: K-5.
-func TestPatternsOfOneDelayNobody(t *testing.T) {
+func TestPatternsOfOneClientDelayNoOther(t *testing.T) {
 	many := func(n int) string {
 		words := []string{"PSUBSCRIBE"}
 		for i := range n {

@@ -18,7 +18,7 @@ type pause struct {
 
 	mu      sync.Mutex
 	all     bool          // everything waits, not only PUBLISH
-	changed chan struct{} // closed when the end moves; nil if nobody waits
+	changed chan struct{} // closed when the end of the pause changes; nil if no client waits
 }
 
 // active tells whether a pause may be on.

@@ -9,19 +9,19 @@ import (
 	"gosentinel/internal/wire/acl"
 )
 
-// Caller is somebody who asks on another way than a connection of ours, HTTP say.
+// Caller is a client that does not use a RESP connection, such as an HTTP client.
 type Caller struct {
 	User, Password string
-	Named          bool   // he has given a user and a password
-	Local          bool   // he is on this machine
+	Named          bool   // it has sent a user and a password
+	Local          bool   // it is on this machine
 	From, To       string // the remote and the local address
 }
 
-// Why somebody may not ask.
+// The reasons for refusing a Caller.
 var (
 	// ErrNoAuth: there is no such user, or the password is wrong, or one is needed.
 	ErrNoAuth = errors.New("a username and password are required")
-	// ErrProtected: nobody needs a password here, and strangers are refused.
+	// ErrProtected means that no password is required, so protected mode refuses remote clients.
 	ErrProtected = errors.New("DENIED Redis is running in protected mode")
 )
 
@@ -121,7 +121,7 @@ func (s *Server) permit(who Caller, commands [][]string) (*acl.User, error) {
 	return user, nil
 }
 
-// Open tells whether nobody needs a password now.
+// Open reports whether clients currently need no password.
 func (s *Server) Open() bool { return s.open.Load() }
 
 // Info is the text of INFO without the section of the loop. Any goroutine may call

@@ -11,7 +11,7 @@ import (
 	"gosentinel/internal/wire/resp"
 )
 
-// Whoever asks on another way is judged by the users of this moment, as a client is.
+// A Caller is checked against the current users, like a RESP client.
 //
 // Rule: O-5, O-16, O-17.
 func TestPermit(t *testing.T) {

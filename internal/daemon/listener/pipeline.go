@@ -52,7 +52,7 @@ func (c *client) toLoop(cmd *command.Command, args [][]byte, f finisher) {
 	c.notes = append(c.notes, note{finish: f})
 }
 
-// barrier is toLoop for somebody who only wants the loop to turn.
+// barrier is toLoop for a caller that only needs the loop to complete a turn.
 func (c *client) barrier(f finisher) {
 	c.toLoop(c.s.cmds.myID, [][]byte{[]byte("SENTINEL"), []byte("MYID")}, f)
 }
@@ -75,10 +75,10 @@ func kept(args [][]byte) [][]byte {
 	return list
 }
 
-// submitAndWait submits the requests for the loop and replies to all of them, behind
-// what is owed.
+// submitAndWait submits the requests to the loop and replies to all of them, after the pending
+// replies.
 func (c *client) submitAndWait() {
-	// Replies come in order, and those that are owed are of earlier requests.
+	// Replies are sent in order, and the pending ones belong to earlier requests.
 	ok := c.awaitOwed(0)
 	c.dropping = c.dropping || !ok
 	n := len(c.requests)
@@ -112,8 +112,8 @@ func (c *client) submitAndWait() {
 	c.now = c.s.uptime()
 }
 
-// allowedUntil is the first of the requests, from the given one on, that the user
-// may not run any more: he may have waited long for the client to read.
+// allowedUntil returns the index of the first request, starting at from, that the user may no longer
+// run. Permissions can change while requests wait for the client to read.
 //
 // Rule: K-1.2.
 func (c *client) allowedUntil(from int) int {

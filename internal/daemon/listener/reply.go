@@ -43,7 +43,7 @@ type long struct {
 	proto int
 	hard  int64 // the output limit; 0 is none
 	made  int64 // bytes
-	off   bool  // nobody wants the rest
+	off   bool  // the rest of the reply is discarded
 }
 
 // long begins a long reply, of which the client has size bytes in hand until

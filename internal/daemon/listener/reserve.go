@@ -6,11 +6,10 @@ import (
 	"time"
 )
 
-// spareFiles is how many descriptors are kept from clients besides those of our
-// own connections: for listening sockets and log files, for writing the
-// configuration, for scripts and names, and for telling somebody that he is not let
-// in. The last half of them no client keeps, however many others are open: the
-// kernel gives out the smallest that is free.
+// spareFiles is how many descriptors are withheld from clients, besides those of outgoing connections.
+// They are for listeners, log files, config rewrites, scripts, name lookups and refusing a client with
+// a reason. No client keeps one from the last half, however many other files are open, because the
+// kernel assigns the lowest free descriptor.
 //
 // Rule: C-76.
 const spareFiles = 32

@@ -19,7 +19,7 @@ func TestDescriptorsAreKept(t *testing.T) {
 	var limit atomic.Int64
 	w := start(t, func(o *Options) { o.FileLimit = func() int { return int(limit.Load()) } })
 	first := w.dial()
-	first.ask("PING", "+PONG\r\n") // what is not known limits nobody
+	first.ask("PING", "+PONG\r\n") // an unknown limit refuses no client
 	refused := func() {
 		t.Helper()
 		c := w.dial()

@@ -8,7 +8,7 @@ import (
 	"gosentinel/internal/wire/command"
 )
 
-// noAuthText is the error of somebody who has to authenticate first.
+// noAuthText is the error for a client that must authenticate first.
 //
 // Rule: K-1.3.
 const noAuthText = "NOAUTH Authentication required."

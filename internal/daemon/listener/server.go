@@ -54,7 +54,7 @@ type Server struct {
 	aclLog     *acl.Log
 	aclVersion atomic.Uint64
 	nopass     atomic.Bool // user default needs no password
-	open       atomic.Bool // ... and is on: nobody needs to authenticate
+	open       atomic.Bool // ... and is enabled, so clients need not authenticate
 
 	mu        sync.Mutex
 	clients   map[uint64]*client
@@ -175,8 +175,8 @@ func (s *Server) Reserve(n int) {
 	}
 }
 
-// Silence has every request wait, PING and GET-MASTER-ADDR-BY-NAME included,
-// until it is called again to end that. Events are published all the same.
+// Silence makes every request wait, including PING and GET-MASTER-ADDR-BY-NAME, until it is called
+// with false. Events are still published.
 //
 // Rule: R-8.
 func (s *Server) Silence(on bool) { s.pause.silence(on) }

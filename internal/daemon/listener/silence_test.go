@@ -17,14 +17,14 @@ func TestSilence(t *testing.T) {
 	asker.send("PING 1\r\nPING 2\r\n")
 	viewer.send("SENTINEL GET-MASTER-ADDR-BY-NAME mm\r\n")
 	master.send("SENTINEL MASTERS\r\n")
-	eventually(t, func() bool { return w.s.stats.blocked.Load() == 3 }, "somebody is answered")
+	eventually(t, func() bool { return w.s.stats.blocked.Load() == 3 }, "a client is not blocked")
 	w.loop.do(func() { w.s.Publish("c", "x") })
 	listens.expect("*3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$1\r\nx\r\n")
 	w.s.Show("mm", "10.0.0.2", 6379, false)
 
 	gone := w.dial()
 	gone.send("PING\r\n")
-	eventually(t, func() bool { return w.s.stats.blocked.Load() == 4 }, "somebody is answered")
+	eventually(t, func() bool { return w.s.stats.blocked.Load() == 4 }, "a client is not blocked")
 	gone.conn.Close()
 	eventually(t, func() bool { return w.s.connected() == 4 }, "the client remains")
 

@@ -66,8 +66,8 @@ func subscribeCommand(c *client, cmd *command.Command, args [][]byte) {
 			return
 		}
 	}
-	// The user's channels may have been taken away since they were looked at, and
-	// whoever did so have looked before these were among ours.
+	// The user may have lost these channels since the first check, and the ACL change may have looked
+	// at this client's subscriptions before they were added.
 	c.s.usersMu.RLock()
 	why, _ := c.user.Load().Check(cmd, args)
 	c.s.usersMu.RUnlock()
@@ -125,8 +125,7 @@ func (c *client) topic(cmd *command.Command) (mine *map[string]struct{}, pattern
 	return &c.subs.channels, false
 }
 
-// confirm is the reply per channel or pattern; false if nobody is there any more
-// to have it.
+// confirm sends the reply for one channel or pattern. It returns false if the client is gone.
 func (c *client) confirm(cmd *command.Command, name resp.Value) bool {
 	c.tell(pushOf(resp.Str(cmd.Name), name, resp.Int(int64(c.subs.count()))))
 	c.flushIfLong()

@@ -152,8 +152,8 @@ func clientTrackingInfo(c *client, _ *command.Command, _ [][]byte) {
 	))
 }
 
-// redir is the client that is told instead: 0 for nobody else, -1 without
-// tracking.
+// redir returns the ID of the client that gets the invalidations: 0 without a redirection, and -1
+// without tracking.
 func (t *tracking) redir() int64 {
 	if !t.on {
 		return -1

@@ -214,7 +214,7 @@ func TestUnreadRepliesAreBounded(t *testing.T) {
 	w.dial().ask("PING", "+PONG\r\n")
 }
 
-// What a connection calls itself is shown to whoever asks for CLIENT LIST.
+// CLIENT LIST shows a connection's names to other clients, so their length is limited.
 //
 // Rule: K-6.5.
 func TestNamesOfConnectionsAreBounded(t *testing.T) {
@@ -246,8 +246,8 @@ func TestLongRepliesAreWhole(t *testing.T) {
 	}
 }
 
-// What waited for its client to read is allowed anew: rights may have been taken
-// meanwhile, as with the original, which does not carry out what it has not read.
+// A request that has waited for its client to read is checked again, because permissions may have been
+// revoked meanwhile. Redis Sentinel likewise does not execute what it has not read.
 //
 // Rule: K-1.2, K-8.3.
 func TestRequestsThatWaitedAreCheckedAgain(t *testing.T) {

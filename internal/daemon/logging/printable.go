@@ -5,9 +5,9 @@ import (
 	"unicode/utf8"
 )
 
-// printable shows a message as one line that no terminal takes for orders,
-// whoever chose a part of it (an instance, a client, a peer): a line feed is a
-// blank, any other control byte but a tab, and a control character of UTF-8, as `\x1b`.
+// printable returns a message as one line without terminal control sequences, because a server, client
+// or peer may have chosen part of it. A line feed becomes a space. Any other control byte except a
+// tab, and any UTF-8 control character, is escaped like `\x1b`.
 //
 // Departs: the original prints them as they are.
 //

@@ -215,8 +215,8 @@ func (s *Sink) Close(timeout time.Duration) {
 	s.mu.Unlock()
 }
 
-// write is the writer goroutine: it takes all that waits and writes it at
-// once, opening the file anew each time.
+// write is the writer goroutine. It writes all queued lines in one batch, and reopens the file each
+// time.
 func (s *Sink) write() {
 	var spare []byte
 	var spareSys []sysMessage

@@ -46,8 +46,7 @@ func TestLogMessageIsBounded(t *testing.T) {
 	require.Equal(t, []string{"* " + strings.Repeat("x", 1022) + "y", "* a b"}, logtest.Messages(out.String()))
 }
 
-// Whoever chose a part of a message, it is one line that gives a terminal no
-// orders.
+// A message is one line without terminal control sequences, whatever text it contains.
 //
 // Rule: C-113.
 func TestControlBytesDoNotReachTheLog(t *testing.T) {
@@ -149,8 +148,7 @@ func (g *gate) Write(p []byte) (int, error) {
 	return g.buf.Write(p)
 }
 
-// A writer that is stuck stops nobody who logs: what waits is bounded, what
-// does not fit is counted.
+// A stalled writer blocks no caller. The queue is bounded, and dropped lines are counted.
 func TestLogNeverBlocks(t *testing.T) {
 	g := &gate{open: make(chan struct{}), inside: make(chan struct{})}
 	s := newTestSink(t, g)

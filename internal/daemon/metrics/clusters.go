@@ -3,6 +3,7 @@ package metrics
 import (
 	dto "github.com/prometheus/client_model/go"
 
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/sentinel/status"
 )
 
@@ -42,8 +43,8 @@ func clusterFamilies(all []status.ClusterOverview) (out []*dto.MetricFamily) {
 		for _, h := range all[k].Hosts {
 			hosts[h.IfLost]++
 		}
-		for _, v := range []string{"nothing", "self", "rescue", "ask", "nobody", "data"} {
-			losses.add(float64(hosts[v]), all[k].Name, v)
+		for _, v := range []cluster.Verdict{cluster.LossNothing, cluster.LossSelf, cluster.LossRescue, cluster.LossAsk, cluster.LossNobody, cluster.LossData} {
+			losses.add(float64(hosts[string(v)]), all[k].Name, string(v))
 		}
 	}
 	take(losses)

@@ -135,7 +135,7 @@ func TestMastersComeAndGo(t *testing.T) {
 	require.Equal(t, []string{"b ::1:6379 odown 0"}, series())
 }
 
-// Nobody who counts has to ask whether anybody scrapes.
+// Code that updates a metric need not check whether metrics are enabled.
 func TestNilProcess(*testing.T) {
 	var p *Process
 	p.Turned(1, 1)

@@ -63,7 +63,7 @@ func (f *family) newCell() *cell {
 	return c
 }
 
-// take gives the family as it is now, nil if it has no series, and begins anew.
+// take returns the family's current series, or nil if it has none, and resets it.
 func (f *family) take() *dto.MetricFamily {
 	f.out.Metric = f.out.Metric[:0]
 	for _, c := range f.cells[:f.used] {

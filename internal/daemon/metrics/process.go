@@ -10,9 +10,8 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// Process counts what the daemon does. Its methods may be called from any goroutine
-// and allocate nothing that grows; all of them do nothing with a nil Process, which
-// is that of a Sentinel that nobody scrapes.
+// Process counts what the daemon does. Its methods may be called from any goroutine, and their memory
+// does not grow. They do nothing on a nil Process, which a Sentinel without metrics uses.
 //
 // Rule: O-10.
 type Process struct {

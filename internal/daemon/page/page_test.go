@@ -105,7 +105,7 @@ func TestSizes(t *testing.T) {
 		require.Equal(t, file.text, text)
 		sent += len(file.packed)
 	}
-	t.Logf("modules of ours: %d bytes; all as they are sent: %d", own, sent)
+	t.Logf("own modules: %d bytes; all as they are sent: %d", own, sent)
 	require.LessOrEqual(t, own, 68_000)
 	require.LessOrEqual(t, sent, 36_000)
 }

@@ -143,7 +143,7 @@ func TestOOMScore(t *testing.T) {
 	}
 }
 
-// Rule: C-118: an invalid locale-collate ends the start.
+// Rule: C-118: an invalid locale-collate fails at startup.
 func TestLocaleNames(t *testing.T) {
 	for _, name := range []string{"", "C", "POSIX", "C.UTF-8", "en_US.utf8", "de_DE@euro", "de_DE.ISO-8859-15@euro", "ast_ES"} {
 		require.Truef(t, ValidLocale(name), "%q", name)

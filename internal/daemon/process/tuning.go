@@ -13,9 +13,8 @@ import (
 // oomPath is where the kernel keeps how readily it kills the process.
 const oomPath = "/proc/self/oom_score_adj"
 
-// setOOMScore carries out oom-score-adj: the first of the values is for us,
-// added to what the process began with or by itself. The kernel's range is
-// -1000 to 1000.
+// setOOMScore applies oom-score-adj. The first configured value is for this process, either relative
+// to its initial score or absolute. The kernel's range is -1000 to 1000.
 func setOOMScore(mode string, value int, path string, log *slog.Logger) {
 	if mode != "relative" && mode != "absolute" {
 		return

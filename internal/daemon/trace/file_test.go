@@ -291,8 +291,8 @@ func TestOtherFilesAreLeftAlone(t *testing.T) {
 	}
 }
 
-// When the disk is too slow the recording is given up without waiting, said
-// once, and begun anew with the state of the core.
+// If the disk is too slow, the recording is abandoned without blocking, that is logged once, and it
+// restarts from the core's state.
 func TestSlowDisk(t *testing.T) {
 	dir := t.TempDir()
 	var log logged
@@ -306,7 +306,7 @@ func TestSlowDisk(t *testing.T) {
 	r.handOver()
 	w.flush()
 	long := sentinel.Hello{Payload: []byte(strings.Repeat("x", 1<<20))}
-	for range 20 { // nobody writes
+	for range 20 { // the writer is stalled
 		r.Step(sentinel.Stamp{}, long)
 	}
 	require.True(t, r.broken)

@@ -39,8 +39,8 @@ type Options struct {
 	Size int64
 	// Version is that of the program.
 	Version string
-	// Log tells the operator that the recording is interrupted or goes on; nil
-	// tells nobody. It is called on any goroutine.
+	// Log reports to the operator that the recording is interrupted or has resumed. It may be nil, and
+	// may be called on any goroutine.
 	Log func(text string)
 }
 

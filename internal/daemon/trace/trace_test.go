@@ -136,8 +136,8 @@ func TestEffectsComeBack(t *testing.T) {
 	recordsComeBack(t, record{in: sentinel.Tick{}, effects: es}, record{in: sentinel.Tick{}, effects: es})
 }
 
-// Of an event there is only what is told: a recording that was made before its
-// other fields were replays all the same.
+// Only an event's published part is recorded, so a recording from before its other fields existed
+// still replays.
 func TestFieldsOfEventsAreNotKept(t *testing.T) {
 	written := func(ev event.Event) []byte {
 		e := newEncoder(nil)

@@ -104,7 +104,7 @@ func (w *writer) ready() bool {
 	return !w.closed && !w.failed && w.waits <= queueLimit/4 && (w.retry.IsZero() || time.Now().After(w.retry))
 }
 
-// give stops the recording for good.
+// give stops the recording permanently.
 func (w *writer) give(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -228,8 +228,7 @@ func (w *writer) write(c chunk) error {
 	return err
 }
 
-// rotate makes path.1 of what is at path, and begins anew. It touches no file
-// that is not a trace.
+// rotate renames path to path.1 and starts a new file. It touches no file that is not a trace.
 func (w *writer) rotate() error {
 	if w.file != nil {
 		_ = w.file.Close()

@@ -23,7 +23,7 @@ const (
 //
 // Rule: O-8.
 type cache struct {
-	mu    sync.Mutex // held by who looks: the others wait for him and share
+	mu    sync.Mutex // held during a query; other callers wait and share its result
 	all   []status.Overview
 	allAt time.Time
 
@@ -40,7 +40,7 @@ type clusters struct {
 	at  time.Time
 }
 
-// Clusters are all Redis Clusters, a second old at most. Nobody may change them.
+// Clusters returns all Redis Clusters, at most a second old. Callers must not modify the result.
 //
 // Rule: O-8, CL-84.
 func (s *Server) Clusters(ctx context.Context) ([]status.ClusterOverview, error) {
@@ -78,7 +78,7 @@ func (c *cache) changed(master string) {
 	c.ones.Unlock()
 }
 
-// overviews are all masters, a second old at most. Nobody may change them.
+// overviews returns all masters, at most a second old. Callers must not modify the result.
 func (s *Server) overviews(ctx context.Context) ([]status.Overview, error) {
 	c := &s.masters
 	c.mu.Lock()

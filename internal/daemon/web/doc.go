@@ -1,4 +1,4 @@
-// Package web is what a Sentinel shows over HTTP: probes, checks for load balancers,
-// metrics, an API, a stream of events and the page. It only reads, by the users and
-// certificates that a Sentinel has anyway, and is off unless somebody asks for it.
+// Package web is a Sentinel's HTTP interface: probes, load balancer checks, metrics, an API, an event
+// stream and the dashboard. It is read-only, uses the Sentinel's existing users and certificates, and
+// is off by default.
 package web

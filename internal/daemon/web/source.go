@@ -7,7 +7,7 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// Masters are all masters, a second old at most, for whoever exports them.
+// Masters returns all masters, at most a second old, for the metrics exporter.
 func (s *Server) Masters() ([]status.Overview, error) { return s.overviews(context.Background()) }
 
 // Details are all masters with all that is known around them.

@@ -25,9 +25,8 @@ const (
 	retryMillis  = 2000
 )
 
-// stream is what has happened of late, for all who follow: each has his place in
-// it, and whoever is too slow is told that he has missed something. Nobody waits for
-// anybody.
+// stream holds the recent events for all subscribers. Each has its own position, and one that is too
+// slow is told that it has missed events. No subscriber delays the publisher or another subscriber.
 //
 // Rule: O-28.
 type stream struct {
@@ -97,7 +96,7 @@ func (t *stream) markChanged(master string) {
 func (t *stream) put(kind, master string, v any) {
 	data, err := escape.Marshal(v)
 	if err != nil {
-		return // none of ours has no form
+		return // every type that is published here can be encoded
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -143,7 +142,7 @@ func (t *stream) putMaster(ctx context.Context, name string) {
 	}
 }
 
-// serve lets somebody follow.
+// serve streams events to one client.
 func (t *stream) serve(w http.ResponseWriter, r *http.Request) {
 	at, ok := t.join(r.Header.Get("Last-Event-ID"))
 	if !ok {
@@ -231,7 +230,7 @@ func (t *stream) join(last string) (at uint64, ok bool) {
 	return at, true
 }
 
-// missed is the place of whoever comes from another life of ours.
+// missed is the position of a client whose last event came from an earlier process.
 const missed = ^uint64(0)
 
 func (t *stream) leave() {

@@ -54,13 +54,13 @@ type Options struct {
 	Started func() bool                                           // what the start tells is out
 	Metrics http.Handler                                          // /metrics
 	Page    http.Handler                                          // all else
-	Survey  func(ctx context.Context, master string) (any, error) // what each Sentinel says of a master; nil = nobody is asked
+	Survey  func(ctx context.Context, master string) (any, error) // each Sentinel's view of a master; nil if peers are not queried
 	Proxies func() []map[string]any                               // the addresses that are kept for applications
 	Served  func(route, code string)
 	Version string
 	Address string // of the Sentinel, for people
 	Hosts   []string
-	Open    bool // nobody needs a password: Host is looked at (O-15)
+	Open    bool // no password is required, so the Host header is checked (O-15)
 	Pprof   bool
 	Log     *slog.Logger
 
@@ -92,7 +92,7 @@ type Server struct {
 	peerReports peerReports
 }
 
-// New makes a Server that serves nobody yet.
+// New returns a Server that does not listen yet.
 func New(o Options) *Server {
 	s := &Server{o: o, panics: observer.NewGuard("an HTTP handler", o.Log), program: installedName(), begun: time.Now(), ending: make(chan struct{})}
 	s.stream = newStream(s)

@@ -109,7 +109,7 @@ func text(t *testing.T, r *http.Response) string {
 	return string(all)
 }
 
-// Each route is for whoever may run its commands, and only reads.
+// Each route is read-only, and open to the users that may run its commands.
 //
 // Rule: O-4, O-15, O-16, O-18.
 func TestRoutes(t *testing.T) {
@@ -281,8 +281,8 @@ func follow(t *testing.T, in *bufio.Scanner, until string) (kinds []string, id, 
 	return nil, "", ""
 }
 
-// Who follows hears of events and of the masters that they are about; who comes back
-// goes on where he was, and who missed too much is told so.
+// A subscriber receives events and the masters that they concern. After reconnecting it resumes at its
+// position, or is told that it has missed too much.
 //
 // Rule: O-28.
 func TestStream(t *testing.T) {
@@ -348,7 +348,7 @@ func TestProfiles(t *testing.T) {
 	require.Equal(t, 401, b.get("/debug/pprof/profile?seconds=1").StatusCode)
 }
 
-// Whoever sends his headers slowly, or sends too many of them, is not waited for.
+// The server does not wait for a client that sends its headers slowly or sends too many.
 //
 // Rule: O-14.
 func TestSlowAndHugeRequests(t *testing.T) {
