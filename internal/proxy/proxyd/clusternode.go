@@ -170,7 +170,7 @@ func (n *clusterNode) converse(ctx context.Context, keys *keys, tell chan<- opin
 			return err
 		}
 		for i := range o.nodes {
-			if n := &o.nodes[i]; n.Myself && n.Addr.Port == 0 { // nobody has told it yet
+			if n := &o.nodes[i]; n.Myself && n.Addr.Port == 0 { // the node has not learned its own address yet
 				if at, err := netip.ParseAddrPort(conn.RemoteAddr().String()); err == nil {
 					n.Addr = replication.Addr{Host: at.Addr().String(), IP: at.Addr().String(), Port: int(at.Port())}
 				}

@@ -38,8 +38,8 @@ func (s *server) control(ctx context.Context, fd int) {
 	}
 }
 
-// converse answers what is asked on a connection. Whoever wants to take over there is told to
-// successors; nil = nobody may.
+// converse serves a control connection. It passes a hot restart request to successors; if that is nil,
+// hot restarts are refused.
 func converse(ctx context.Context, conn net.Conn, ask chan<- order, successors chan<- successor) {
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
@@ -130,7 +130,7 @@ func (l *loop) control(ctx context.Context, q order) {
 // Rule: P-56.
 type byHand struct {
 	till    time.Time
-	drained bool // no write is under way
+	drained bool // no write is in flight
 	holders []chan resp.Value
 }
 
@@ -142,7 +142,7 @@ func (h *byHand) limit(l guard.Lease) guard.Lease {
 	return l
 }
 
-// answerHolders tells those who hold writes as soon as none is under way any more.
+// answerHolders replies to the HOLD commands as soon as no write is in flight.
 func (l *loop) answerHolders() {
 	if !l.byHand.holds() || !l.byHand.drained {
 		return
@@ -189,7 +189,7 @@ func (l *loop) status() resp.Value {
 	case !l.shown.CanSend && l.engine.Clients(engine.Main) > 0 && !l.heldAt.IsZero():
 		state = "waits for leases"
 	case !l.shown.CanSend:
-		state = "rests" // leases are asked for when somebody writes
+		state = "rests" // leases are requested when a client writes
 	}
 	return pairsOf(slices.Concat([][2]string{
 		{"state", state}, {"master", l.shown.Route.Addr}, {"epoch", strconv.FormatUint(l.shown.Route.Epoch, 10)},

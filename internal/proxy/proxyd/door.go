@@ -173,7 +173,7 @@ func (all doors) open() {
 	}
 }
 
-// rest lets nobody in until open.
+// rest stops accepting clients until open is called.
 func (all doors) rest() {
 	for _, d := range all { // any order: each for itself
 		if d.suspended {
@@ -238,7 +238,7 @@ func accept(f *os.File, take func(fd int), exhausted func(error)) {
 				return false
 			case syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM:
 				exhausted(failed)
-				<-time.After(100 * time.Millisecond) // until somebody has gone
+				<-time.After(100 * time.Millisecond) // wait for a client to disconnect
 			}
 			return true
 		})

@@ -9,8 +9,8 @@ import (
 	"gosentinel/internal/sys/platform"
 )
 
-// errNobody is that nobody listens at a socket.
-const errNobody = syscall.ECONNREFUSED
+// errNoListener is the error for a socket without a listener.
+const errNoListener = syscall.ECONNREFUSED
 
 // errNoDescriptor is that a file has come for which this process has no room.
 var errNoDescriptor = errors.New("out of file descriptors during hot restart; raise the open file limit")

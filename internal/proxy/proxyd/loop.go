@@ -42,8 +42,8 @@ type loop struct {
 	polledAt  time.Time // when pollServers last queried the Sentinels
 	polled    bool      // a Sentinel has replied to both of its queries
 	shown     guard.Lease
-	askedAt   time.Time // when all were last asked since somebody waits
-	heldAt    time.Time // since when somebody waits for a lease; zero = nobody does
+	askedAt   time.Time // when all Sentinels were last queried for a waiting client
+	heldAt    time.Time // since when a client has waited for a lease; zero if none waits
 	byHand    byHand
 	leaving   chan bool // whether another process takes over, which is answered there
 	leaves    bool      // it does
@@ -181,7 +181,7 @@ func (l *loop) change(ctx context.Context, set *Settings) {
 	for _, s := range l.sentinels {
 		s.seed = slices.Contains(set.Sentinels, s.addr)
 		if login && s.conn != nil && (s.refuses || s.runID == "") {
-			s.conn.Close() // it is greeted anew; whoever answers may not know the new password yet
+			s.conn.Close() // reconnect to log in again; the Sentinel may not know the new password yet
 		} else if renamed {
 			s.ask(askHello, "HELLO", "3", "SETNAME", set.clientName)
 		}
@@ -242,7 +242,7 @@ func (l *loop) byRunID(id string) *sentinel {
 	return nil
 }
 
-// want has all Sentinels asked at once, as somebody waits for a master.
+// want queries all Sentinels immediately, because a client is waiting for a master.
 //
 // Rule: P-11.
 func (l *loop) want(ctx context.Context) {

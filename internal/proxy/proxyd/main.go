@@ -24,9 +24,10 @@ const firstHold = holdMost
 // ownFiles are descriptors that are no client's and no backend's.
 const ownFiles = 64 + sentinelsMost
 
-// Run serves until ctx ends, and then until all clients have what they are owed, for
-// Settings.Drain at most. Settings that come by reload replace the former ones, or change
-// nothing if something is wrong with them; nil = none come, but those of Settings.Parent. An error says why it cannot begin.
+// Run serves until ctx ends, and then until all clients have their pending replies, for at most
+// Settings.Drain. Settings from reload replace the current ones, or change nothing if they are
+// invalid. If reload is nil, new settings come only from Settings.Parent. An error says why the proxy
+// cannot start.
 //
 // Who serves already and has the same control socket hands all over to this process, and ends.
 //
@@ -145,7 +146,8 @@ func (s *server) tryReload(ctx context.Context, next Settings) bool {
 	return true
 }
 
-// drain closes each client as soon as he is owed nothing, and waits for that as long as it may.
+// drain closes each client as soon as it has no pending reply, and waits for that until the drain time
+// has passed.
 func (s *server) drain() {
 	s.monitor.stopping.Store(true)
 	for name, d := range s.doors { // any order
@@ -193,8 +195,8 @@ type server struct {
 	doors      doors
 	successors chan successor
 
-	// The child of a Sentinel has been given the sockets of `listen`. Another door that cannot be opened keeps nobody
-	// from those, and is tried again.
+	// A Sentinel's child inherits the sockets of `listen`. Another listener that cannot be opened does
+	// not delay those, and is retried.
 	child   bool
 	missing bool // there is such a door
 	// listenError says why a listener for clients is not open. It points to nil if all are.
@@ -202,8 +204,8 @@ type server struct {
 	told        map[string]string // what was said of each
 }
 
-// newServer makes all that serves clients, and lets nobody in yet. After an error nothing is
-// left. It takes what it needs of the doors of a former process; nil = there is none.
+// newServer creates everything that serves clients, but accepts none yet. After an error it leaves
+// nothing open. It takes the listeners that it needs from the old process, unless from is nil.
 func newServer(ctx context.Context, set *Settings, from *former, log *slog.Logger) (*server, error) {
 	set.Clients = fitting(set.Clients, log)
 	configs, err := newConfigs(&set.TLS)

@@ -33,12 +33,12 @@ func (s *Settings) Set(words []string) string {
 // Ask has a proxy answer some words of its control socket, for who has started it; child is the other end of
 // Settings.Parent. An error says that no answer has come in time. Any goroutine may call it.
 //
-// Each question has a connection of its own: none waits for another, and an answer that is late reaches nobody.
+// Each request has its own connection, so none waits for another, and a late reply is discarded.
 //
 // Rule: P-2, P-110.
 func Ask(child *net.UnixConn, words ...string) (resp.Value, error) {
 	patience := answerMost
-	if strings.EqualFold(words[0], "HOLD") && len(words) == 2 { // it is answered when no write is under way any more, or it is over
+	if strings.EqualFold(words[0], "HOLD") && len(words) == 2 { // the reply comes when no write is in flight, or when the hold ends
 		ms, _ := strconv.Atoi(words[1])
 		patience += min(max(0, time.Duration(ms)*time.Millisecond), holdByHandMost)
 	}
@@ -71,7 +71,7 @@ func Ask(child *net.UnixConn, words ...string) (resp.Value, error) {
 // Rule: P-8.
 const TakeSettings = "SETTINGS"
 
-// answerParent answers Ask until nobody is there any more who could call it. Settings that come are given to next.
+// answerParent serves Ask until the parent closes its socket. It passes new settings to next.
 func (s *server) answerParent(ctx context.Context, parent *net.UnixConn, next chan<- Settings) {
 	defer context.AfterFunc(ctx, func() { parent.Close() })()
 	orders := make(chan order)
@@ -151,7 +151,7 @@ func inherited(number string) (*os.File, error) {
 	return os.NewFile(uintptr(fd), "fd:"+number), nil
 }
 
-// removeStale removes a socket that nobody listens at any more: who had it was killed.
+// removeStale removes a socket file without a listener, which a killed process has left behind.
 func removeStale(path string) {
 	conn, err := net.Dial("unix", path)
 	if err == nil {

@@ -70,7 +70,7 @@ func TestDoorOnASocketThatBlocks(t *testing.T) {
 	}
 }
 
-// Rule: P-110, P-112: logins pass there, so nobody else can connect at any moment.
+// Rule: P-110, P-112: logins pass through the socket, so no other user may connect at any time.
 func TestControlSocketIsForItsOwner(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "socket")
 	f, err := Listen("unix:"+path, controlMode)
@@ -81,7 +81,7 @@ func TestControlSocketIsForItsOwner(t *testing.T) {
 	require.Equal(t, os.FileMode(0o600), info.Mode().Perm())
 }
 
-// Rule: P-5: what a process that was killed has left is in nobody's way.
+// Rule: P-5: a socket file that a killed process has left does not prevent listening.
 func TestStaleSocket(t *testing.T) {
 	addr := "unix:" + filepath.Join(t.TempDir(), "socket")
 	first, err := Listen(addr, 0)

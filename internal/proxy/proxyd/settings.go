@@ -62,8 +62,8 @@ type Settings struct {
 
 	sentinelURL, clusterURL syntax.Address // the scheme and credentials of the URLs so far
 
-	// Parent is whoever has started the process, who uses Ask at the other end.
-	// When he is gone ParentGone is called, which ends ctx of Run. nil = nobody.
+	// Parent is the socket to the parent process, which calls Ask on the other end, or nil if there is
+	// none. When the parent exits, ParentGone is called, which ends the ctx of Run.
 	Parent     *net.UnixConn
 	ParentGone func()
 	// BorrowedCertificate says that the certificate for outgoing connections is the parent Sentinel's.

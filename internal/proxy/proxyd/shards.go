@@ -22,10 +22,10 @@ const (
 	// Each node is asked in turn: in a large cluster less often, as each tells of all.
 	nodePeriod  = 200 * time.Millisecond
 	nodeShare   = 20 * time.Millisecond // of the period, for each node
-	nodeHurry   = 2 * time.Millisecond  // the same while somebody waits
+	nodeHurry   = 2 * time.Millisecond  // the same while a client waits
 	nodeGap     = 25 * time.Millisecond // the least between two questions then
-	defaultNode = 15 * time.Second      // cluster-node-timeout by itself
-	shardHold   = time.Minute           // the longest hold by itself
+	defaultNode = 15 * time.Second      // the default cluster-node-timeout
+	shardHold   = time.Minute           // the longest default hold
 )
 
 // shards finds out who has which slot, and tells those who serve the clients.
@@ -42,10 +42,10 @@ type shards struct {
 	verdict       isolationVerdict
 
 	timeout  time.Duration // cluster-node-timeout, the longest that a node has told
-	hurryAt  time.Time     // when all were last asked since somebody waits
+	hurryAt  time.Time     // when all nodes were last polled for a waiting client
 	lookedAt time.Time
 	said     cluster.Map   // by all nodes
-	now      *cluster.View // the same as one; nil = nobody has said anything
+	now      *cluster.View // the same as one view; nil until a node has replied
 	state    string        // in words, "" before anything is known
 	slot     int           // that the master of the one shard has
 

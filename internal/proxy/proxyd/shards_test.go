@@ -18,10 +18,10 @@ import (
 	"gosentinel/replication"
 )
 
-// Rule: P-70: an address that is given to a node of another cluster leads nobody there.
+// Rule: P-70: no client is routed to an address that was reassigned to a node of another cluster.
 func TestANodeOfAnotherCluster(t *testing.T) {
 	ctx, end := context.WithCancel(t.Context())
-	end() // nobody is asked anything
+	end() // no node is queried
 	l := newShards(&Settings{}, nil, slog.New(slog.DiscardHandler))
 	l.engine = idleEngine(t)
 	node := func(id string, port int, epoch uint64, slots ...cluster.Range) cluster.Node {

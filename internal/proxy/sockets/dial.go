@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	clientTakes = time.Minute      // … after which who takes nothing that he is sent is gone
+	clientTakes = time.Minute      // … after which a client that accepts no data counts as gone
 	serverTakes = 30 * time.Second // … longer than a script that keeps it busy
 )
 
@@ -44,8 +44,8 @@ func Dial(to netip.AddrPort) (Socket, error) {
 // Rule: P-58.
 func (s *Socket) TuneClient() { tune(s.fd, clientTakes) }
 
-// tune sets what all sockets have: no delay, a look at those who are silent, and an end
-// for who takes nothing of what he is sent for so long.
+// tune sets the options of all sockets: no delay, keepalive probes, and a timeout for a peer that
+// accepts no data for the given time.
 //
 // Rule: P-58.
 func tune(fd int, takes time.Duration) {

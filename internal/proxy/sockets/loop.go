@@ -63,7 +63,7 @@ func (l *Loop) Close() {
 	l.waiter.Close()
 }
 
-// Wake ends the Wait that is under way, or else the next one. Any goroutine may call it.
+// Wake ends the Wait in progress, or else the next one. Any goroutine may call it.
 func (l *Loop) Wake() { l.waiter.Wake() }
 
 // Wait begins a round: it waits until something happens or the moment has come, and reads what is

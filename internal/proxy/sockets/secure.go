@@ -27,7 +27,7 @@ var errNotNow = os.ErrDeadlineExceeded
 // which goes on later: a goroutine makes it, and waits until something happens to the socket. From then
 // on all belongs to the Loop.
 type secure struct {
-	net.Conn // nil: addresses are asked for by nobody
+	net.Conn // nil: the address methods are never called
 	conn     *tls.Conn
 	fd       int
 	more     bool   // there may be more to read
@@ -42,8 +42,8 @@ type secure struct {
 	aborted     bool      // … or is closed
 }
 
-// Encrypt gives the same socket with TLS, made by tls.Client or tls.Server. The handshake begins when a Loop
-// has it. Until then, and if it fails, nobody is served or told anything.
+// Encrypt returns the same socket with TLS, created by tls.Client or tls.Server. The handshake begins
+// when a Loop gets the socket. No data or event is delivered before it completes, or if it fails.
 func (s Socket) Encrypt(side func(net.Conn, *tls.Config) *tls.Conn, config *tls.Config) Socket {
 	t := &secure{fd: s.fd, handshaking: true}
 	t.moved.L = &t.mu

@@ -101,7 +101,7 @@ func (c trickle) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// More is sent than the sockets hold, and the client ends his half before he has all answers.
+// The client sends more than the sockets hold, and shuts down its side before it has all replies.
 //
 // Rule: P-100.
 func TestTLSLosesNothing(t *testing.T) {
@@ -158,7 +158,7 @@ func TestHandshakeThatFails(t *testing.T) {
 	}
 }
 
-// Rule: P-100: a handshake that nobody goes on with is ended with its socket.
+// Rule: P-100: an abandoned handshake ends with its socket.
 func TestHandshakeThatIsDropped(t *testing.T) {
 	server, _ := configs(t)
 	pair, err := platform.NonblockingSocketpair()
