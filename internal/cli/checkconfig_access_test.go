@@ -23,10 +23,11 @@ func publicDir(t *testing.T) string {
 
 // otherUser returns an unprivileged user that does not own the test's files.
 func otherUser() string {
-	if current, err := user.Current(); err == nil && current.Username == "nobody" {
+	const unprivileged = "nobody"
+	if current, err := user.Current(); err == nil && current.Username == unprivileged {
 		return "daemon"
 	}
-	return "nobody"
+	return unprivileged
 }
 
 // Rule: O-75.

@@ -20,7 +20,7 @@ type access struct {
 	owner, group uint32 // uid and gid
 }
 
-// identity is a user with his groups.
+// identity is a user and that user's groups.
 type identity struct {
 	name   string
 	uid    uint32
@@ -70,7 +70,7 @@ func (c *configCheck) checkFile(r *conf.Report) error {
 	}
 	saved, err := accessOf(written)
 	if err != nil {
-		saved = access{path: written, mode: 0o200, owner: who.uid} // it will be his
+		saved = access{path: written, mode: 0o200, owner: who.uid} // this user will own it
 	}
 	dir, err := accessOf(filepath.Dir(written))
 	if err != nil {
@@ -93,7 +93,7 @@ func judgeReadOnly(path string) []conf.Problem {
 		Hint: "set `sentinel state-config-file` to a writable path"}}
 }
 
-// judgeReaders warns of a file with passwords that everybody may read.
+// judgeReaders warns about a world-readable file that contains passwords.
 func judgeReaders(file access) []conf.Problem {
 	if file.mode&0o004 == 0 {
 		return nil

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/wire/escape"
 	"gosentinel/sentinel/status"
@@ -58,7 +59,11 @@ func (s *session) shardsByName(ctx context.Context, cluster string) (shards []st
 var clusterMarks = map[string]mark{"up": fine, "degraded": warning, "rescuing": busy, "down": trouble, "unknown": trouble}
 
 // lossCauses describes the if-lost codes of hosts that a cluster cannot survive losing.
-var lossCauses = map[string]string{"ask": "needs manual failover", "nobody": "no automatic failover", "data": "only copy of a shard"}
+var lossCauses = map[string]string{
+	string(cluster.LossAsk):    "needs manual failover",
+	string(cluster.LossNobody): "no automatic failover",
+	string(cluster.LossData):   "only copy of a shard",
+}
 
 func clustersTable(all []status.ClusterOverview) *table {
 	t := &table{names: []string{"CLUSTER", "STATE", ">MASTERS", ">SLOTS", ">NODES", "HOST LOSS"}, spare: []string{">SLOTS", ">NODES"}}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel/status"
 )
@@ -33,7 +34,7 @@ func sharded(t *testing.T) *fakes {
 		"sentinel myid": {resp.Str("3e620621aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa")}, "sentinel clusters": {row("drx")},
 		"sentinel cluster drx": {row("name", "drx", "state", "up", "masters-up", 2, "masters-needed", 2, "slots-covered", 16384, "slots-open", 0,
 			"shards", row(row("name", "drx/m1"), row("name", "drx/m2")), "nodes", row(row("state", "up"), row("state", "silent"), row("state", "up")),
-			"hosts", row(row("host", "10.0.0.51", "masters", 2, "if-lost", "nobody"), row("host", "10.0.0.52", "masters", 0, "if-lost", "nothing")))},
+			"hosts", row(row("host", "10.0.0.51", "masters", 2, "if-lost", string(cluster.LossNobody)), row("host", "10.0.0.52", "masters", 0, "if-lost", "nothing")))},
 		"sentinel explain drx": {resp.Str("drx: up; 2 of 2 masters up, 2 needed\ndrx/m1: up, ready\n")},
 	}
 	var masters []resp.Value
@@ -75,7 +76,7 @@ func TestClusters(t *testing.T) {
 	require.Len(t, shards, 2)
 }
 
-// One that nobody tells of is neither well nor missing.
+// A cluster that no Sentinel reports on is neither healthy nor missing.
 //
 // Rule: CL-80, O-60.
 func TestUnknownCluster(t *testing.T) {

@@ -15,10 +15,10 @@ import (
 //
 // Rule: O-63.
 const (
-	statusNotSo   = 1 // what was asked about is not, or was not done
-	statusUsage   = 2 // the command line is wrong
-	statusNobody  = 3 // nobody could be asked
-	statusTimeout = 4 // time is up
+	statusNotSo       = 1 // what was asked about is not, or was not done
+	statusUsage       = 2 // the command line is wrong
+	statusUnreachable = 3 // no Sentinel or server could be reached
+	statusTimeout     = 4 // time is up
 
 	statusPartial = rollout.StatusPartial
 )
@@ -41,7 +41,7 @@ func (f *failure) Error() string {
 
 func (f *failure) Unwrap() error { return f.why }
 
-var statusOfKind = map[admin.Kind]int{admin.Failed: statusNotSo, admin.Unreachable: statusNobody, admin.TimedOut: statusTimeout, admin.Partial: statusPartial}
+var statusOfKind = map[admin.Kind]int{admin.Failed: statusNotSo, admin.Unreachable: statusUnreachable, admin.TimedOut: statusTimeout, admin.Partial: statusPartial}
 
 // withStatus gives the typed error of an operation its exit status, and escapes its text.
 func withStatus(err error) error {

@@ -11,8 +11,8 @@ import (
 	"gosentinel/internal/wire/resp"
 )
 
-// moving is a Sentinel that takes the order to fail over, calls ordered, and publishes
-// these events, each a name and a payload, to whoever has subscribed.
+// moving returns a fake Sentinel that accepts a failover request, calls ordered, and publishes the
+// events to its subscribers. Each event is a name and a payload.
 func moving(t *testing.T, ordered func(), events ...string) *fakes {
 	t.Helper()
 	f := newFakes(t)
@@ -36,8 +36,8 @@ func moving(t *testing.T, ordered func(), events ...string) *fakes {
 	return f
 }
 
-// Whoever stops watching a failover is told that it goes on, and nothing is begun that
-// was not confirmed.
+// A user who stops watching a failover is told that it continues, and no failover starts without
+// confirmation.
 //
 // Rule: O-63, O-64.
 func TestFailoverUnfinished(t *testing.T) {

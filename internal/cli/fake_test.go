@@ -19,7 +19,7 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the golden files anew")
+var rewrite = flag.Bool("rewrite", false, "regenerate the golden files")
 
 // fakes are Sentinels at 10.0.0.11 to 13 that say what a test has written down.
 type fakes struct {
@@ -102,7 +102,7 @@ func golden(t *testing.T, name, got string) {
 
 var pairs, asJSON = fake.Pairs, fake.JSON
 
-// explained is what one of ours says of a master.
+// explained returns a gosentinel's explanation of a master.
 func explained(name, address string, verdict status.Verdict, sentence string, replicas ...string) status.Explanation {
 	e := status.Explanation{Master: name, Address: address, Verdict: verdict, Sentence: sentence, Ready: verdict == status.VerdictReady}
 	list := status.Reason{Code: "replicas", OK: status.Good, Text: "a replica can be promoted", Rule: "B-711"}

@@ -14,8 +14,8 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// remembering is a deployment of two Sentinels of ours that saw the same failover, and
-// one of them a short outage besides; the clock of the second is a minute ahead.
+// remembering returns two gosentinels that saw the same failover. One also saw a short outage, and the
+// second one's clock is a minute ahead.
 func remembering(t *testing.T) *fakes {
 	t.Helper()
 	f := newFakes(t)
@@ -58,7 +58,7 @@ func remembering(t *testing.T) *fakes {
 	return f
 }
 
-// One failover is one line, whoever saw it, and is told as the Sentinel words it.
+// One failover is one line, however many Sentinels saw it, in the Sentinel's own wording.
 //
 // Rule: O-60, O-62.
 func TestHistory(t *testing.T) {

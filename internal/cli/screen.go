@@ -37,7 +37,7 @@ func split(text string) (keys []string) {
 // What the terminal is told for the chosen line.
 const reversed, normal = "\x1b[7m", "\x1b[0m"
 
-// action is what a key asks of whoever keeps the screen.
+// action is what a key press asks the screen loop to do.
 type action int
 
 const (

@@ -270,8 +270,8 @@ func (o *shellOptions) discover(ctx context.Context, line *shellLine, host strin
 // selectMasters returns the master that the line names, or the shards of its cluster.
 func (o *shellOptions) selectMasters(ctx context.Context, line *shellLine) (string, []survey.Table, error) {
 	err := o.open(ctx)
-	if Status(err) == statusNobody {
-		return "", nil, &failure{statusNobody, fmt.Errorf("%w; to reach a server anyway, give --server HOST:PORT and no master's name", err)}
+	if Status(err) == statusUnreachable {
+		return "", nil, &failure{statusUnreachable, fmt.Errorf("%w; to reach a server anyway, give --server HOST:PORT and no master's name", err)}
 	}
 	if err != nil {
 		return "", nil, err

@@ -51,5 +51,5 @@ func TestStatusNamesTheReportingSentinel(t *testing.T) {
 		"Sentinel 10.0.0.11:26379 has one peer", "Sentinel 10.0.0.11:26379 waits", ". 10.0.0.12:26379: this Sentinel is open"} {
 		require.Contains(t, out, text)
 	}
-	require.Equal(t, 1, strings.Count(out, "his Sentinel"), "only after its own address")
+	require.Equal(t, 1, strings.Count(strings.ToLower(out), "this sentinel"), "only after its own address")
 }

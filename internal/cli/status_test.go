@@ -36,7 +36,7 @@ func TestStatus(t *testing.T) {
 	require.EqualValues(t, 2, p.Masters[0]["replicas_promotable"])
 }
 
-// Colour is for terminals, or for whoever insists.
+// Colour is used on terminals, or when it is forced.
 //
 // Rule: O-62.
 func TestColour(t *testing.T) {

@@ -44,7 +44,7 @@ func (s *session) watch(ctx context.Context, masters []string) error {
 	fmt.Fprint(out, enterScreen)
 	defer func() {
 		fmt.Fprint(out, leaveScreen)
-		_ = term.Restore(int(in.Fd()), before) // there is nobody to tell
+		_ = term.Restore(int(in.Fd()), before) // there is nowhere to report an error
 	}()
 	return s.keepScreen(ctx, out, pictures, keysOf(in))
 }
@@ -144,7 +144,7 @@ func (s *session) printChanges(pictures <-chan seen) error {
 	return nil
 }
 
-// keepScreen draws until somebody leaves or ctx ends.
+// keepScreen draws until the user quits or ctx ends.
 func (s *session) keepScreen(ctx context.Context, out io.Writer, pictures <-chan seen, keys <-chan string) error {
 	view := screen{paint: s.painter(), withOptions: s.withOptions, clock: func(p *picture) string { return s.form.clock(time.UnixMilli(int64(p.At)), "15:04:05") }}
 	resized := time.NewTicker(refresh / 4)

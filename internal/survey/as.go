@@ -7,16 +7,16 @@ import (
 	"net"
 )
 
-// As makes an Asker that reaches nodes as a does and logs in as somebody else: nobody,
-// if the password is "".
+// As returns an Asker that reaches nodes as a does, but logs in as another user. If the password is
+// "", it does not log in.
 func (a *Asker) As(user, password string) *Asker {
 	o := a.options
 	o.User, o.Password = user, password
 	return New(o)
 }
 
-// Certificate is the one that a node shows. It is nil if no TLS is in use or nobody is
-// there, without an error; an error says why the certificate is not accepted.
+// Certificate returns the certificate that a node presents. It returns nil and no error if TLS is not
+// in use or the node is unreachable. An error says why the certificate is not accepted.
 func (a *Asker) Certificate(ctx context.Context, address string) (*x509.Certificate, error) {
 	if a.options.TLS == nil {
 		return nil, nil

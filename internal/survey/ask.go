@@ -251,8 +251,8 @@ func failed(commands [][]string, address string, why error) []Answer {
 	return answers
 }
 
-// Code is the first word of an error reply, as NOAUTH, NOPERM, NOQUORUM or ERR,
-// and "" for an error that is none: nobody answered.
+// Code returns the first word of an error reply, such as NOAUTH, NOPERM, NOQUORUM or ERR. It returns
+// "" for an error that is no reply, such as a failed connection.
 func Code(err error) string {
 	var reply redis.Error
 	if !errors.As(err, &reply) || errors.Is(err, redis.Nil) {

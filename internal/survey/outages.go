@@ -7,8 +7,8 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// Outage is what became of one outage or change of a master: the report of whoever
-// knows most, the leader's if there is one, and those of all.
+// Outage is the outcome of one outage or change of a master. It has the most complete report, which is
+// the leader's if there is one, and the reports of all Sentinels.
 type Outage struct {
 	status.Report
 	Told []Account `json:"told"`
@@ -18,7 +18,7 @@ type Outage struct {
 type Account struct {
 	Sentinel string `json:"sentinel"` // its address
 	status.Report
-	Clock, ClockError int64 `json:"-"` // ms that its clock is ahead of ours, give or take
+	Clock, ClockError int64 `json:"-"` // ms by which its clock is ahead of the local one, and the uncertainty
 }
 
 // LocalBegan is when it began by our clock, in Unix milliseconds.
@@ -61,8 +61,7 @@ func MergeReports(accounts []Account) []Outage {
 	return all
 }
 
-// sameOutage is how far apart two Sentinels may see the beginning of an outage in which
-// nobody stood for election.
+// sameOutage is how far apart two Sentinels may see the beginning of an outage without an election.
 const sameOutage = 2000 // ms
 
 // file adds an account to the outage that it is of. Epochs tell them apart: there is one

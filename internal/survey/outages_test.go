@@ -9,7 +9,7 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// Outages in which nobody stood for election are told apart by time.
+// Outages without an election are distinguished by time.
 //
 // Rule: O-37.
 func TestFile(t *testing.T) {

@@ -76,7 +76,7 @@ func TestRehearse(t *testing.T) {
 	}
 }
 
-// Whoever is not let in hears it for every command.
+// A client whose login is refused gets that error for every command.
 //
 // Rule: O-63.
 func TestNotLetIn(t *testing.T) {

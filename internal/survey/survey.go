@@ -36,8 +36,8 @@ type Sentinel struct {
 	Info    Fields
 	Masters []Master // by name
 	Err     error    // why it could not be asked; then it says nothing
-	// Clock is how far its clock is ahead of ours, give or take ClockError; 0 and 0 if it
-	// does not tell the time.
+	// Clock is how far its clock is ahead of the local one, give or take ClockError. Both are 0 if it
+	// does not report its time.
 	Clock, ClockError time.Duration
 
 	// The rest is set by Discover.
@@ -63,7 +63,7 @@ const (
 	Original = "original"
 )
 
-// Kind tells whether it is one of ours or an original, "" if it did not answer.
+// Kind reports whether it is a gosentinel or a Redis Sentinel, or "" if it did not reply.
 func (s *Sentinel) Kind() string {
 	switch {
 	case s.Info["gosentinel_version"] != "":
@@ -210,7 +210,7 @@ func (a *Asker) Sentinel(ctx context.Context, address string, q Query) Sentinel 
 	return s
 }
 
-// compareClock takes the time that INFO tells for one between the two of ours.
+// compareClock assumes that the time in INFO was read between the request and the reply.
 func (s *Sentinel) compareClock(asked, answered time.Time) {
 	if told, ok := s.Info.Int("server_time_usec"); ok {
 		s.ClockError = answered.Sub(asked) / 2

@@ -131,7 +131,7 @@ func TestShardsHaveOneName(t *testing.T) {
 	require.Empty(t, s.Sentinels[0].Master("drx/m1").Called)
 }
 
-// More nodes than connections are allowed are asked all the same.
+// All nodes are queried, even if there are more than the connection limit.
 //
 // Rule: O-12.
 func TestConnectionsAreBounded(t *testing.T) {
@@ -149,7 +149,7 @@ func TestConnectionsAreBounded(t *testing.T) {
 	require.LessOrEqual(t, len(a.lines), MaxConnections)
 }
 
-// An error reply has a code; that nobody answers has none, and ends the rest.
+// An error reply has a code. A missing reply has none, and ends the remaining queries.
 //
 // Rule: O-63.
 func TestErrors(t *testing.T) {

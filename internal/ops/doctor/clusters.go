@@ -9,8 +9,8 @@ import (
 	"gosentinel/internal/wire/syntax"
 )
 
-// clusters are the Redis Clusters that Sentinels of ours watch, each as the first of them has it that
-// knows its shards: masters have the names that these have there.
+// clusters returns the Redis Clusters that gosentinels monitor, each as reported by the first one that
+// knows its shards. Masters have the names that this Sentinel gives them.
 func (f *Facts) clusters() (all []Cluster) {
 	for i := range f.Sentinels {
 		for _, c := range f.Sentinels[i].Clusters {

@@ -6,10 +6,12 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/rules/cluster"
 )
 
-// sharded are sound facts of a Redis Cluster of two shards, each with a replica, as three
-// Sentinels of ours watch it.
+// sharded returns the facts of a healthy Redis Cluster that three gosentinels monitor. It has two
+// shards, each with a replica.
 func sharded() *Facts {
 	f := sound()
 	for k := range f.Sentinels {
@@ -81,7 +83,7 @@ func TestClusters(t *testing.T) {
 		{func(f *Facts) { // a new shard, where Sentinels may not log in
 			f.Sentinels[0].Masters[1].Sentinels = nil
 		}, "error unmet-sentinels drx/m2 at 10.0.1.1:26379", "the same user, password and ACL"},
-		{lose("nobody", "1 of 3 Sentinels would be left, 2 needed", "start that at 10.0.1.2:26379"), "warning host-loss drx", "start that at 10.0.1.2:26379\n# if one host runs most of the masters"},
+		{lose(string(cluster.LossNobody), "1 of 3 Sentinels would be left, 2 needed", "start that at 10.0.1.2:26379"), "warning host-loss drx", "start that at 10.0.1.2:26379\n# if one host runs most of the masters"},
 		{lose("data", "all other nodes of drx/m1 are down", "start 10.0.0.1:6379"), "warning host-loss drx", "start 10.0.0.1:6379"},
 		{func(f *Facts) {
 			for k := range f.Sentinels {

@@ -102,8 +102,7 @@ func replicas(f *Facts, change func(r Fields, s *Standing)) {
 	})
 }
 
-// Each check finds what it is for, and no other one does; close to it, nobody finds
-// anything.
+// Each check finds its own problem, and no other check does. Similar healthy cases give no finding.
 //
 // Rule: O-70, O-74.
 func TestChecks(t *testing.T) {

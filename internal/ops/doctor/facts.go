@@ -77,8 +77,8 @@ type Cluster struct {
 	Fatal    []Loss   // of single hosts, which it would not survive
 }
 
-// Loss is the effect of losing one host, from SENTINEL CLUSTER. Verdict is its if-lost
-// code: ask, nobody or data.
+// Loss is the effect of losing one host, from SENTINEL CLUSTER. Verdict is its if-lost code: that of
+// cluster.LossAsk, LossNobody or LossData.
 type Loss struct{ Host, Verdict, Cause, Fix string }
 
 // Master is what a Sentinel says of one master.
@@ -121,8 +121,8 @@ type Instance struct {
 	// Config is CONFIG GET. Of passwords it has digests, which tell equal ones; "" = none,
 	// HiddenPassword = one that no setting has.
 	Config Fields // nil: not permitted
-	// User is whom Sentinel logs in as, Rights what he may do, Barred why he is not let in;
-	// of all that nothing is known without the Sentinel's file.
+	// User is the user that the Sentinel logs in as, Rights are its ACL permissions, and Barred says
+	// why its login fails. All are unknown without the Sentinel's file.
 	User, Barred string
 	Rights       []Right
 	// Untested says why the test of the permissions did not finish, or is "".

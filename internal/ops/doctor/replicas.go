@@ -11,7 +11,7 @@ import (
 	"gosentinel/internal/wire/syntax"
 )
 
-// deadReplicaAfter is how long a replica is down that is not coming back by itself.
+// deadReplicaAfter is how long a replica must be down before it is assumed not to return.
 const deadReplicaAfter = time.Hour
 
 func (l *look) staleReplicas() {
@@ -118,20 +118,21 @@ func (l *look) follows(address string) string {
 	return ""
 }
 
-// isHere tells whether an address means whoever uses it.
+// isHere reports whether host is a loopback or an unspecified address. Both refer to the machine that
+// uses them.
 func isHere(host string) (loopback, none bool) {
 	ip, err := netip.ParseAddr(host)
 	return host == "localhost" || err == nil && ip.IsLoopback(), err == nil && ip.IsUnspecified()
 }
 
-// leadsHome tells whether a host is an address by which whoever uses it reaches himself, while
-// others are elsewhere.
+// leadsHome reports whether host is unspecified, or is loopback although some nodes are remote. A node
+// that dials it reaches its own machine.
 func (l *look) leadsHome(host string) bool {
 	loopback, none := isHere(l.host(host))
 	return none || loopback && l.hasRemoteNode
 }
 
-// far tells whether somebody of a group is known by an address that leads elsewhere.
+// far reports whether any member of a group is known by a remote address.
 func (g *group) far(l *look) bool {
 	return slices.ContainsFunc(g.views, func(v view) bool {
 		return slices.ContainsFunc(slices.Concat([]Fields{v.Fields}, v.Replicas, v.Sentinels), func(f Fields) bool {

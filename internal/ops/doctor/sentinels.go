@@ -12,14 +12,14 @@ import (
 	"gosentinel/quorum"
 )
 
-// goneAfter is how long a Sentinel says nothing that is gone for good rather than
-// restarted.
+// goneAfter is how long a Sentinel must be unresponsive to count as removed rather than restarting.
 const goneAfter = 10 * time.Minute
 
 // forgetQuiet is how long a Sentinel must have been unresponsive before SENTINEL FORGET accepts it.
 const forgetQuiet = 30 * time.Second
 
-// stale tells whether an entry of another Sentinel leads to nobody: it counts all the same.
+// stale reports whether a peer's entry belongs to no running Sentinel. It still counts toward the
+// majority.
 func stale(peer Fields) bool {
 	return peer["port"] == "0" || peer.Down() && peer.Millis("last-hello-message") > goneAfter
 }
@@ -281,8 +281,8 @@ func (l *look) disagreeMaster() {
 	}
 }
 
-// calledOtherwise finds Sentinels that have another name for a shard of a Redis Cluster than most. A label
-// that somebody has given goes before a slot.
+// calledOtherwise finds Sentinels whose name for a Redis Cluster shard differs from the majority's. An
+// operator's label takes precedence over a slot number.
 func (l *look) calledOtherwise(g group) {
 	if !slices.ContainsFunc(g.views, func(v view) bool { return v.Called != "" }) {
 		return
