@@ -221,7 +221,7 @@ func TestRolesChange(t *testing.T) {
 
 	require.NoError(t, is[0].Restart())
 	old := dial(t, is[0], "")
-	require.Contains(t, do(t, old, "ROLE"), "[master ", "nobody has told it yet")
+	require.Contains(t, do(t, old, "ROLE"), "[master ", "it has not been demoted yet")
 	do(t, old, "SLAVEOF "+host+" "+port)
 	require.Equal(t, "[slave "+host+" :"+port+" connected", strings.Join(strings.Fields(do(t, old, "ROLE"))[:4], " "))
 	require.Equal(t, "w", do(t, old, "GET k"))
@@ -232,7 +232,7 @@ func TestRolesChange(t *testing.T) {
 	require.Empty(t, is[0].Master())
 }
 
-func TestCycleOfReplicasLinksNobody(t *testing.T) {
+func TestCycleOfReplicasHasNoLink(t *testing.T) {
 	_, is := trio(t, "")
 	host, port := split(is[1].Addr())
 	require.Equal(t, "OK", do(t, dial(t, is[0], ""), "SLAVEOF "+host+" "+port))

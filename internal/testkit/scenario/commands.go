@@ -59,7 +59,7 @@ func (r *runner) each(c *command, node func(*sim.Node), inst func(*sim.Instance)
 		case host != nil && r.isHost(who):
 			host(who)
 		default:
-			c.bad("nobody is called %s", who)
+			c.bad("no process is named %s", who)
 		}
 	}
 }
@@ -173,7 +173,7 @@ func (r *runner) hostList(c *command, list string, but []string) []string {
 		case r.isHost(who):
 			out = append(out, who)
 		default:
-			c.bad("nobody is called %s", who)
+			c.bad("no process is named %s", who)
 		}
 	}
 	return out
@@ -292,7 +292,7 @@ func (r *runner) cmd(c *command) {
 	case i != nil:
 		i.Ask(func(v resp.Value) { r.line(i.Name(), "> "+valueText(v, "")) }, words...)
 	default:
-		c.bad("nobody is called %s", c.args[0])
+		c.bad("no process is named %s", c.args[0])
 	}
 }
 
@@ -502,7 +502,7 @@ func (r *runner) dump(c *command) {
 	case i != nil:
 		fmt.Fprintln(&r.out, i.State())
 	default:
-		c.bad("nobody is called %s", c.args[0])
+		c.bad("no process is named %s", c.args[0])
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A Redis Cluster that nobody watches: one master dies, and another gives its slots up.
+// A Redis Cluster without Sentinels: one master dies, and another gives up its slots.
 const shards = `cluster sentinels=0
 shards drx 10.0.0.1:6381,10.0.0.3:6382 10.0.0.2:6381,10.0.0.1:6382 10.0.0.3:6381,10.0.0.2:6382 nt=1s
 run for=5s

@@ -84,7 +84,7 @@ func (c *command) want(min, max int) bool {
 	return true
 }
 
-// done complains about options that nobody asked for.
+// done reports the options that the command did not read.
 func (c *command) done() error {
 	if c.err != nil {
 		return c.err

@@ -80,8 +80,8 @@ func (h handSwitch) stands() bool {
 		h.now.IsMaster() && h.now.Promotions == h.promotions && h.old.Master() == h.now.addr && h.old.Synced()
 }
 
-// needless: while the configured master is a healthy replica of a master, nobody
-// is promoted; it has been so for as long as B-311 waits.
+// needless checks that no replica is promoted while the configured master is a healthy replica of
+// another master, and has been for the wait of B-311.
 //
 // Rule: I-15, E-81.
 func (k *checker) needless(n *Node, name string, to Addr) {

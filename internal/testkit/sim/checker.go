@@ -52,9 +52,9 @@ type checker struct {
 	switched        map[string]handSwitch     // the last switch by hand, by master
 	begun           map[string]bool           // masters failed over since then by an attempt begun before
 	orders40        map[string][]supersession // promotions by those who were elected, by master (I-40)
-	forced40        map[string][]uint64       // epochs of those for which nobody was asked (I-41)
+	forced40        map[string][]uint64       // epochs of those that were forced without votes (I-41)
 	hidden40        map[*Proxy][]uint64       // epochs of those that a proxy could not learn of (I-41)
-	alone40         map[string][]uint64       // epochs of those that one original made by itself, by master
+	alone40         map[string][]uint64       // epochs of those that one Redis Sentinel made alone, by master
 	minorityLed     map[epochOf]bool          // elections won without a majority of all Sentinels
 	voteLost        map[epochOf]bool          // elections of which a voter forgot its vote in a crash
 	otherExemptions []string                  // those of the other checks, except I-60
@@ -94,7 +94,7 @@ type voteOf struct {
 // nodeWatch is what was seen of one Sentinel.
 type nodeWatch struct {
 	woke    time.Duration // when its machine last woke up, or it found that it had hung
-	hidden  time.Duration // when it last died with events that nobody has seen
+	hidden  time.Duration // when it last crashed with unpublished events
 	trying  string        // master of the last +try-failover
 	meant   string        // the same as its core begins it, till it has voted for itself
 	current uint64        // highest announced
@@ -109,7 +109,7 @@ type nodeWatch struct {
 	backTo  string                   // … and the replica that it is for, if a role goes back
 	awake   time.Duration            // when its last TILT ended
 	tried   map[Addr]time.Duration   // when it was last told to be the master
-	mute    time.Duration            // till when it votes for nobody, started with a file that it cannot write; 0 = it may
+	mute    time.Duration            // until when it casts no vote, after starting with an unwritable file; 0 if it may vote
 }
 
 // masterWatch is what was seen of one master at one Sentinel.
@@ -394,7 +394,7 @@ func mastersIn(s conf.State) []*conf.Master {
 	return all
 }
 
-// settled: whoever acts has its own vote on disk (I-3).
+// settled checks that a Sentinel that acts has its own vote on disk (I-3).
 func (k *checker) settled(n *Node, name, what string, epoch uint64) {
 	d := masterIn(n.Disk.saved, name)
 	if n.Disk.excused() || n.opt.Original || d == nil {
@@ -499,7 +499,7 @@ func (k *checker) hello(n *Node, text string) {
 		k.disputed[name] = true
 	}
 	_, tried := nw.tried[at]
-	kept := m.told == at || tried && m.epoch < config // in which it has promoted nobody
+	kept := m.told == at || tried && m.epoch < config // it has promoted no replica in that epoch
 	m.told = at
 	if known && old != at && k.mistaken(n, key, at, kept) {
 		return

@@ -169,9 +169,8 @@ func (w *World) LongestWrite() (longest time.Duration) {
 	return longest
 }
 
-// keepWrites lets clients go on writing for d in a world in order, and fails
-// for a write acknowledged in that time which its master does not hold. A
-// failover that had begun before, and goes on all the same, may lose some.
+// keepWrites lets clients write for d in a healthy world, and fails if the master lacks a write that
+// was acknowledged in that time. A failover that began earlier and still continues may lose some.
 //
 // Rule: I-11, B-703, B-740.
 func (w *World) keepWrites(d time.Duration) {

@@ -152,7 +152,7 @@ type member struct {
 	table     []*peer // itself first
 	current   uint64  // the highest epoch that it has heard of
 	voted     uint64  // the epoch of its last vote
-	votedOwn  bool    // … which went to one that stood by itself, as nobody had told it to
+	votedOwn  bool    // … which went to a candidate that started its election without being told to
 	forgotten []forgotten
 	open      []openSlot
 	movedFrom Addr // its previous address, if any

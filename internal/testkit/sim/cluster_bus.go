@@ -77,7 +77,7 @@ func (w *World) runningNode(at Addr) *Instance {
 	return nil
 }
 
-// send sends a packet to an address and reports whether somebody is there.
+// send sends a packet to an address and reports whether a node is there.
 func (b *member) send(to Addr, k packet) bool {
 	o := b.onBus(to)
 	if o == nil {
@@ -166,9 +166,9 @@ func (b *member) ping(p *peer) {
 // for longest.
 const mostDrawn = 5
 
-// tend looks after the links: who has not answered for half of the node timeout is
-// pinged, and one of some each second. A link without an answer for as long is opened
-// anew, one that is gone at each turn.
+// tend maintains the links. It pings each node that has not replied for half of the node timeout, and
+// one of a random sample each second. It reopens a link that has had no reply for that long, and a
+// closed one on every turn.
 func (b *member) tend() {
 	w, nt := b.i.w, b.of.opt.NodeTimeout
 	for _, p := range b.table[1:] {
@@ -201,7 +201,7 @@ func (b *member) tend() {
 	}
 }
 
-// quiet reports whether the way to a node is cut, or its host dead: nobody tells then
+// quiet reports whether a node is partitioned away or its host is dead. In both cases no reset reveals
 // that the connection is gone.
 func (b *member) quiet(p *peer) bool {
 	i := b.i.w.Instance(p.addr)

@@ -20,7 +20,8 @@ type shardWatch struct {
 	taken   []takeover
 	rose    map[*RedisCluster]time.Duration // when one of its nodes last became a master
 	byHand  map[*RedisCluster]time.Duration // when a person last had one take over without a vote
-	// collided is when a node was last refused a vote since another had asked in the same epoch, and one of them stood by itself.
+	// collided is when a node was last refused a vote because another had requested one in the same
+	// epoch, and one of the two had started its election without being told to.
 	collided time.Duration
 	gaveUp   time.Duration // when a leader last gave up
 }
@@ -67,8 +68,8 @@ type takeover struct {
 	undone bool                 // its sender has since reached a master that has those slots under a higher epoch
 }
 
-// cutOff is a node that others cannot reach, as it was then. One that starts anew there takes writes
-// till it has missed the others for a node-timeout, which nobody can know of.
+// cutOff is the state of a node at the time when others could not reach it. A node that restarts there
+// accepts writes until it has missed the others for a node-timeout, which the Sentinels cannot know.
 type cutOff struct {
 	epoch, life uint64
 	from        []*Instance // the nodes that it did not reach
@@ -99,8 +100,8 @@ const (
 	attemptTakes = 2 * time.Second
 	// pingPeriod is that of Sentinels.
 	pingPeriod = time.Second
-	// wokenUp is how long a node that was stopped answers what waits in its sockets, and pings nobody anew. Before it
-	// has missed a majority for a node-timeout it does not know that it is cut off.
+	// wokenUp is how long a resumed node replies to what waits in its sockets before it sends new
+	// pings. It does not know that it is isolated until it has missed a majority for a node-timeout.
 	wokenUp = 1200 * time.Millisecond
 )
 
@@ -267,8 +268,8 @@ func (s *shardWatch) orders(n *Node, i *Instance, cmd []string) {
 	}
 }
 
-// runs looks at such an order when the node is about to carry it out. One that was held up on its
-// way is judged by nobody: its sender could not know.
+// runs checks such a command when the node is about to execute it. A command that was delayed in
+// transit is not checked, because its sender could not know of the delay.
 func (s *shardWatch) runs(i *Instance, from process, cmd []string) {
 	n, ours := from.(*Node)
 	m := i.node.master()
@@ -312,9 +313,9 @@ func (s *shardWatch) tookUnheard(n *Node, c *RedisCluster) bool {
 	})
 }
 
-// regrouped reports whether a node, or one that it reaches, has started since a moment, or a master there has died. Who
-// has started has missed nobody yet, and who has died says no more whom it has missed, so that they may not agree for long
-// on who has failed.
+// regrouped reports whether a node, or one that it reaches, has started since the given time, or a
+// master there has died. A node that has just started has missed no peer yet, and a dead one no longer
+// reports failures, so they may disagree for long about which nodes have failed.
 func (s *shardWatch) regrouped(b *member, since time.Duration) bool {
 	return slices.ContainsFunc(b.of.nodes, func(i *Instance) bool {
 		died := entry(s.nodes, i).dead
@@ -326,7 +327,7 @@ func (s *shardWatch) regrouped(b *member, since time.Duration) bool {
 // heldUp is more than an order takes to a node that is in reach.
 const heldUp = 100 * time.Millisecond
 
-// needed: nobody is taken over for while the cluster can vote, or may still do so.
+// needed checks that no takeover happens while the cluster can vote, or may still do so.
 //
 // Rule: I-50, CL-31.
 func (s *shardWatch) needed(t takeover, conf *conf.Cluster) {
@@ -359,7 +360,8 @@ func (s *shardWatch) needed(t takeover, conf *conf.Cluster) {
 	}
 }
 
-// isDisputed reports whether another node has slots of b under the same epoch: nobody can know whose they are.
+// isDisputed reports whether another node claims slots of b in the same epoch, so that their owner is
+// undefined.
 func (b *member) isDisputed() bool {
 	return slices.ContainsFunc(b.of.nodes, func(i *Instance) bool {
 		return i.node != b && i.node.me.slots&b.me.slots != 0 && i.node.me.epoch == b.me.epoch
@@ -399,8 +401,8 @@ func (s *shardWatch) wrote(i *Instance) {
 		if !apart || i.node.me.epoch > was.epoch || i.life != was.life || was.isOver(i) {
 			continue
 		}
-		// Nobody can hear of it while who has taken over is cut off from all: who was before serves again with
-		// masters that have not.
+		// No node learns of the takeover while the new master is fully isolated, so the old master
+		// serves again with the masters that have not learned of it.
 		if !t.to.node.hasCompany() {
 			continue
 		}
@@ -446,7 +448,7 @@ func (w *World) disorder() string {
 		for k := range c.opt.Shards {
 			o := c.Owner(k)
 			if o == nil || !o.Serves(k) {
-				return c.opt.Name + ": nobody serves shard " + strconv.Itoa(k)
+				return c.opt.Name + ": no node serves shard " + strconv.Itoa(k)
 			}
 			for _, i := range c.nodes {
 				if i != o && i.node.me.slots.has(k) {
@@ -474,7 +476,7 @@ func (w *World) disorder() string {
 	return ""
 }
 
-// rescueOf is a shard that somebody has taken over, and serves alone, with what it has taken.
+// rescueOf is a shard that one node has taken over and serves alone, with the data that it took over.
 type rescueOf struct {
 	of         *RedisCluster
 	shard      int

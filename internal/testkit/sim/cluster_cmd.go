@@ -248,7 +248,7 @@ func (b *member) forget(args []string) resp.Value {
 	return resp.OK
 }
 
-// reset makes it a master without slots that knows nobody; a replica loses its data.
+// reset makes it a master without slots or known peers. A replica loses its data.
 func (b *member) reset(args []string) resp.Value {
 	hard := len(args) > 0 && strings.EqualFold(args[0], "HARD")
 	switch {

@@ -45,8 +45,8 @@ func TestHungMastersComeBack(t *testing.T) {
 	}
 }
 
-// An epoch that was raised unheard before a master died makes it win its slots back, with its old
-// data, unless somebody else has raised the epoch before the takeover.
+// A master that raised its epoch unnoticed before it died wins its slots back, with its old data,
+// unless another node has raised the epoch before the takeover.
 //
 // Rule: CL-90, CL-37. Facts 4.
 func TestUnheardEpoch(t *testing.T) {

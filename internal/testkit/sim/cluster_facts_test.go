@@ -46,7 +46,7 @@ func (f *shards3) allOK() bool {
 	return !slices.ContainsFunc(f.c.nodes, func(i *Instance) bool { return i.up && !i.node.ok })
 }
 
-// serves reports whether somebody takes writes of each of some shards.
+// serves reports whether each of the shards has a node that accepts writes.
 func (f *shards3) serves(shards ...int) bool {
 	for _, k := range shards {
 		if !slices.ContainsFunc(f.c.nodes, func(i *Instance) bool { return i.Serves(k) }) {
@@ -153,7 +153,7 @@ func earlyTwo(t *testing.T, f *shards3) time.Duration {
 	start := f.w.now
 	takeAndForce(t, f)
 	require.Positive(t, f.takes(func() bool { return f.serves(0, 1, 2) }))
-	require.True(t, f.allOK(), "nobody ever said fail, so nobody waits to rejoin")
+	require.True(t, f.allOK(), "no node was marked as failed, so none waits to rejoin")
 	return f.w.now - start
 }
 

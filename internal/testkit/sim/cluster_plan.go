@@ -125,9 +125,9 @@ func (p *Plan) playCluster(w *World) (settled time.Duration) {
 	were := w.check.shards.rescued()
 	w.HealFaults()
 	start := w.now
-	for good := start; w.now-good < settleHold; w.Run(settleStep) {
+	for goodSince := start; w.now-goodSince < settleHold; w.Run(settleStep) {
 		if why := w.disorder(); why != "" {
-			good = w.now + settleStep
+			goodSince = w.now + settleStep
 			if w.now-start > p.settleWithin() {
 				w.check.fail(clusterName, "I-53", "not in order after %v: %s", w.now-start, why)
 				return w.now - start
@@ -234,12 +234,12 @@ func (f *clusterFaults) byHand() string {
 	return i.name + ": CLUSTER FAILOVER " + i.Command("CLUSTER", "FAILOVER").Str
 }
 
-// bump raises an epoch, which nobody may hear of before the node dies.
+// bump raises a node's epoch, which its peers may not learn before it dies.
 func (f *clusterFaults) bump() string {
 	i := pick(f.r, f.of.nodes...)
 	if i.node.me.master == "" && i.node.me.slots == 0 {
-		// Others have not heard that it was reset. They would tell the owner of what it once had that it has
-		// lost that to it, and nobody would serve it again.
+		// The other nodes do not know that it was reset. They would tell the owner of its former slots
+		// that it has taken them, and no node would serve those slots again.
 		return "no epoch"
 	}
 	if i.node.me.slots != 0 && !slices.Contains(f.of.holders(), i) {
@@ -333,8 +333,8 @@ func (f *clusterFaults) outage() {
 	w.Run(f.r.Duration(time.Minute))
 }
 
-// heldVotes is how much longer it takes if somebody was elected for a shard whose turn it was not: the votes for
-// that one are bound for a while, and with an even number of Sentinels the rest may be a draw.
+// heldVotes is the extra time needed if a leader was elected for a shard out of turn. The votes for it
+// are bound for a while, and with an even number of Sentinels the rest may tie.
 const heldVotes = 1500 * time.Millisecond
 
 // outageSlack is what detection, an election, and the cluster's own cron take beyond down-after.

@@ -12,7 +12,7 @@ const (
 	calmBefore = time.Minute - 4*time.Second
 	// moveTakes is more than passes from one move to the next.
 	moveTakes = 80 * time.Second
-	// moveAgain is when a move that came to nothing is tried again (CL-53).
+	// moveAgain is when a failed move is retried (CL-53).
 	moveAgain = 10 * time.Minute
 	// lateOrder is for how long a failover may go on that had begun before: a Sentinel may be in TILT, or what it
 	// sent during a cut comes with a retransmission.
@@ -53,7 +53,7 @@ func (f *clusterFaults) restore() {
 	w, c := f.w, f.of
 	since := w.now + lateOrder // before the first move, which takes a minute of calm
 	limit := moveTakes * time.Duration(c.opt.Shards+1)
-	if f.r.Chance(0.5) { // somebody is away for a moment, before or between the moves
+	if f.r.Chance(0.5) { // one process is briefly unavailable, before or between the moves
 		i := pick(f.r, c.nodes...)
 		w.Run(f.r.Duration(2 * time.Minute))
 		if i.node.me.slots == 0 {

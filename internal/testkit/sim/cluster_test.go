@@ -78,7 +78,7 @@ func TestSecondHostOfTheSeed(t *testing.T) {
 		name, before, after string
 		most                time.Duration // 0 = never
 	}{
-		{"nobody helps", "", "", 0},
+		{"unattended", "", "", 0},
 		{"the layout was restored", "FAILOVER", "", 6 * time.Second},
 		{"one TAKEOVER", "", "TAKEOVER", 2300 * time.Millisecond},
 	} {
@@ -123,7 +123,7 @@ func TestTakeovers(t *testing.T) {
 			f.order(t, f.s[0], "FAILOVER", "TAKEOVER")
 			f.order(t, f.s[1], "FAILOVER", "FORCE")
 			f.w.Run(time.Second)
-			require.False(t, f.serves(1), "one of three masters elects nobody")
+			require.False(t, f.serves(1), "one of three masters cannot elect a replica")
 			f.order(t, f.s[1], "FAILOVER", "TAKEOVER")
 			f.w.Run(20 * time.Millisecond)
 			require.True(t, f.serves(0, 1))
@@ -205,9 +205,9 @@ func TestHandOverOfAShard(t *testing.T) {
 	require.True(t, f.m[1].IsMaster(), "a hung master never hands over, and the replica gives up")
 }
 
-// A replica that won an election less than two node timeouts ago, and is ordered to take over
-// anew, takes its old votes for new ones: it is a master for a moment, under an epoch that has
-// passed, and its writes of that moment are lost. redis-server 7.0.15 does so.
+// A replica that won an election less than two node timeouts ago, and is told to take over again,
+// counts its old votes as new ones. It is briefly a master in an outdated epoch, and the writes that
+// it accepts meanwhile are lost. redis-server 7.0.15 behaves this way.
 //
 // Rule: CL-90.
 func TestOldVotesCountOnceMore(t *testing.T) {
@@ -227,9 +227,9 @@ func TestOldVotesCountOnceMore(t *testing.T) {
 	require.True(t, f.m[0].holdsWrites(), "and its writers wait for five seconds")
 }
 
-// Addresses change. One that does so tells the others itself; where all do, nobody is found, till one
-// is told of the others. A replica that has only heard of its master's new address goes on dialling
-// the old one.
+// A node whose address changes tells the others itself. If all change, none finds another until one is
+// given their addresses. A replica that has only indirectly learned its master's new address keeps
+// dialling the old one.
 //
 // Rule: CL-90, CL-62, CL-63. Facts 6.
 func TestAddressesChange(t *testing.T) {

@@ -12,7 +12,7 @@ type msgKind uint8
 const (
 	msgUp       msgKind = iota // to the dialler: connected
 	msgDown                    // to either: the connection is gone; text says why
-	msgRefused                 // to the dialler: nobody listens
+	msgRefused                 // to the dialler: the port is closed
 	msgRequest                 // commands
 	msgReply                   // the answer to the request of the same tag
 	msgPush                    // a message of a subscription, or its confirmation

@@ -10,9 +10,8 @@ import (
 	"gosentinel/internal/testkit/tier"
 )
 
-// A coordinated failover loses no write that was acknowledged before the new
-// master is announced, and keeps no writer waiting for long, whoever dies or hangs
-// meanwhile but the master.
+// A coordinated failover loses no write that was acknowledged before the new master is announced, and
+// delays no writer for long, whichever process other than the master dies or hangs meanwhile.
 //
 // Rule: I-20, I-21, I-23, G-17, G-20, G-23, G-35, G-36.
 func TestCoordinatedLosesNothing(t *testing.T) {

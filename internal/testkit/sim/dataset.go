@@ -17,9 +17,9 @@ type outage struct {
 	parentID string          // the second replication ID that the master last reported in that role
 }
 
-// outageOf follows the events of a core that change what it knows of a master's
-// data set: a switch forgets what the instances told, but for the new master;
-// an SDOWN, or a failover without one, notes anew what they tell now.
+// outageOf follows the events that change what a core knows about a master's data set. A switch
+// discards the reports of all servers except the new master. An SDOWN, or a failover without one,
+// records their current reports.
 //
 // Rule: B-731, ADR 0004.
 func (k *checker) outageOf(n *Node, e event.Event) {
@@ -62,8 +62,8 @@ func (k *checker) outageOf(n *Node, e event.Event) {
 	}
 }
 
-// forgotReplicas: a Sentinel that was made to forget the replicas of a master has
-// to hear from each anew.
+// forgotReplicas notes that a Sentinel was made to forget a master's replicas, and needs a new report
+// from each.
 //
 // Rule: B-104.
 func (k *checker) forgotReplicas(n *Node, name string) {

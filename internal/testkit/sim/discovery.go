@@ -44,7 +44,7 @@ func (n *Node) undiscovered(name string) string {
 	state, _ := n.core.Durable()
 	m := masterIn(state, name)
 	if m == nil || len(m.Sentinels) == 0 {
-		return "it has met nobody"
+		return "it has discovered no peer"
 	}
 	known := map[string]bool{n.ID(): true}
 	for _, p := range m.Sentinels {

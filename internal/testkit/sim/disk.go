@@ -166,7 +166,7 @@ func (d *Disk) failed() {
 	}), 0)
 }
 
-// crashed is what a crash of the process does to a write under way.
+// crashed applies a crash of the process to a write in progress.
 func (d *Disk) crashed() {
 	if d.busy && d.seq > 0 && d.Torn && !d.Failing {
 		d.saved, d.sure = d.writing, d.writing

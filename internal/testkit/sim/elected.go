@@ -127,11 +127,11 @@ func (k *checker) loose() bool {
 	return 2*originals > len(k.w.nodes)
 }
 
-// foreignEpoch reports whether an original acts in an epoch that it has not won,
-// with the votes of a later one, and none of ours has helped it: a voter of
-// ours that has voted for the other must refuse it for the guard of E-25, an
-// original need not. A vote for a third gives an attempt its time anew (B-611), so
-// that it may outlive the guard, which I-12 bounds.
+// foreignEpoch reports whether a Redis Sentinel acts in an epoch that it has not won, with the votes
+// of a later one, and no gosentinel has helped it. A gosentinel that has voted for the other candidate
+// must refuse it during the guard time of E-25, but a Redis Sentinel need not. A vote for a third
+// candidate restarts an attempt's timer (B-611), so the attempt may outlive the guard time; I-12
+// bounds that.
 //
 // Rule: S-9, E-25, I-12, S-7.
 func (k *checker) foreignEpoch(n *Node, old string, key epochOf) bool {

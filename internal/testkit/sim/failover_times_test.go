@@ -78,8 +78,8 @@ func promotionTakes(t *testing.T, seed uint64, s switchover, proxies bool) (took
 	return w.now - began, quorum.Slot(2 * p.Options.Latency)
 }
 
-// Whoever holds leases delays no failover of a master that is silent, and none at all by
-// more than the length of a lease.
+// Leases do not delay the failover of an unresponsive master, and delay no failover by more than the
+// length of a lease.
 //
 // Rule: I-43, P-21, P-23.
 func TestFailoversWithAndWithoutProxies(t *testing.T) {

@@ -373,9 +373,8 @@ func (f *faults) operator() string {
 	return fmt.Sprintf("%s: SLAVEOF %s", i.name, to.name)
 }
 
-// failRewrite makes a promotion or demotion be forgotten by a restart. Where
-// down-after is short, a master that comes back as a replica may leave nobody
-// whom B-711 lets be promoted.
+// failRewrite makes a restart undo a promotion or demotion. With a short down-after, a master that
+// returns as a replica could leave no replica that B-711 allows to be promoted.
 func (f *faults) failRewrite() string {
 	i := f.instance()
 	i.FailRewrite = f.p.DownAfter >= 5*time.Second

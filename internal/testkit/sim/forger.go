@@ -7,10 +7,10 @@ import (
 	"gosentinel/internal/base/rng"
 )
 
-// forger publishes hellos that are not true, as whoever may publish on a
-// monitored instance can: strangers, and Sentinels, at addresses that lead to
-// other Sentinels, to the receiver itself or to an instance. What they say of
-// epochs and masters is what a Sentinel says already. A nil one does nothing.
+// forger publishes false hellos, as any client that may publish on a monitored server can. They
+// announce unknown and real Sentinels at the addresses of other Sentinels, of the receiver itself or
+// of a server. Their epochs and masters repeat what some Sentinel already announces. A nil forger does
+// nothing.
 //
 // Rule: E-6, W-29.
 type forger struct {
@@ -58,8 +58,8 @@ func (f *forger) one() {
 	}
 }
 
-// real: whoever leads has the votes of most Sentinels that there are, whatever
-// hellos have made of their number.
+// real checks that a leader has the votes of a majority of the Sentinels that really exist, however
+// many the hellos have suggested.
 //
 // Rule: I-13, E-6, S-1.
 func (k *checker) real(n *Node, name string, epoch uint64, support int) {

@@ -33,8 +33,8 @@ func (w *World) successorOf(at Addr) *Instance {
 	return nil
 }
 
-// handedOver reports whether the master at an address has been left for another, or
-// was a moment ago: whoever leads because of it has heard that before.
+// handedOver reports whether the master at an address has been replaced, or was a moment ago. A leader
+// that acts on that may have learned of it earlier.
 //
 // Rule: G-30, G-32, G-35.
 func (k *checker) handedOver(name string, at Addr) bool {
@@ -83,9 +83,8 @@ func (w *World) stranded(at Addr) bool {
 	return t != nil && t.Master() == at
 }
 
-// isSuccessor reports whether the instance at an address has taken the place of
-// the master that n watches by that name: promoting it promotes nobody. Nor does
-// restoring a stranded master.
+// isSuccessor reports whether the server at an address has already replaced the master that n monitors
+// under that name, so that promoting it changes no role. Neither does restoring a stranded master.
 //
 // Rule: G-33, S-4.
 func (k *checker) isSuccessor(n *Node, name string, at Addr) bool {
@@ -122,13 +121,12 @@ func (w *World) unanimous() bool {
 // tiltPeriod is how long a TILT lasts.
 const tiltPeriod = 30 * time.Second
 
-// handOver has every master that is well change places with a replica, by hand, in
-// peace, and says what the Sentinels have not made of it: all name the successor
-// soon, and nobody else is promoted.
+// handOver manually swaps every healthy master with a replica while there are no faults, and returns
+// what the Sentinels got wrong. All must soon report the new master, and promote no other server.
 //
 // Rule: I-24.
 func (w *World) handOver() (wrong []string) {
-	w.Run(tiltPeriod) // in TILT nobody does anything (B-803)
+	w.Run(tiltPeriod) // a Sentinel in TILT takes no action (B-803)
 	to, watchers := map[string]*Instance{}, map[string][]*Node{}
 	promotions := map[*Instance]int{}
 	rivals := map[Addr]bool{} // the masters of Sentinels that are split from the watchers

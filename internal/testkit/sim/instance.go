@@ -13,7 +13,7 @@ import (
 type InstanceOptions struct {
 	Addr      Addr
 	Group     string // name of the master that it belongs to, for the checkers; "" = none
-	Stray     bool   // whether it follows the group's master is nobody's business
+	Stray     bool   // the checkers ignore whether it follows the group's master
 	Master    Addr   // whom it follows; the zero Addr: it is a master
 	Priority  int    // 0 = 100; negative = 0, never to be promoted
 	Offset    int64
@@ -138,8 +138,8 @@ type masterLink struct {
 	buffered  []msg  // the same, with Options.ExactReplication
 }
 
-// AddInstance makes a Redis instance and starts it; all instances of one
-// master begin in sync. One that had the address before is gone for good.
+// AddInstance creates and starts a Redis instance. All instances of one master begin in sync. An
+// instance that had the address before is removed permanently.
 func (w *World) AddInstance(o InstanceOptions) *Instance {
 	if o.Priority == 0 {
 		o.Priority = 100
@@ -239,7 +239,7 @@ func (i *Instance) SetPassword(text string) { i.opt.Password = text }
 // ChangeRunID gives it another run id, as a restart does, without the restart.
 func (i *Instance) ChangeRunID() { i.runID, i.infoText = i.w.hex40(), "" }
 
-// Follow makes it follow host, or with "" nobody, as an operator would.
+// Follow makes it a replica of host, or a master if host is "", as an operator would.
 func (i *Instance) Follow(host string, port int) { i.slaveOf(host, port) }
 
 // changed drops what INFO says from before.

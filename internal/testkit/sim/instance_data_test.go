@@ -107,7 +107,7 @@ func TestSynchronisationEndsWithItsLink(t *testing.T) {
 	require.Empty(t, r.Writes())
 }
 
-// An address belongs to whoever came last.
+// An address belongs to the instance that took it last.
 func TestAddressChangesHands(t *testing.T) {
 	w, m, old, _ := trio(Options{})
 	other := w.AddInstance(InstanceOptions{Addr: memberAddr(1, 0), Group: "other"})

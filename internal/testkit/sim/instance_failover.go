@@ -22,7 +22,7 @@ type handOver struct {
 	round uint64
 }
 
-// failoverCron is how often a server looks after a FAILOVER by itself.
+// failoverCron is how often a server's timer checks the progress of a FAILOVER.
 const failoverCron = 100 * time.Millisecond
 
 func (i *Instance) handingOver() bool { return i.hand.state > replication.NoFailover }

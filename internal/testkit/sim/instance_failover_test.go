@@ -124,7 +124,7 @@ func TestGetAck(t *testing.T) {
 	acked := func() int64 { return m.clients[0].acked }
 	require.Equal(t, to.addr, *m.clients[0].replica)
 	require.Equal(t, acked(), m.offset)
-	require.True(t, w.RunUntil(time.Second, func() bool { return m.clients[0].ackedAt == w.now }), "by itself")
+	require.True(t, w.RunUntil(time.Second, func() bool { return m.clients[0].ackedAt == w.now }), "writes resume automatically")
 	m.Write(1)
 	w.Run(10 * time.Millisecond)
 	require.Less(t, acked(), m.offset)

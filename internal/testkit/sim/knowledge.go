@@ -153,10 +153,9 @@ func (k *checker) wantsShown(n *Node, a sentinel.Show, after sentinel.Seq) {
 // justHeard is how long a node of a cluster may take that is in reach again until all is known that decides on it.
 const justHeard = 300 * time.Millisecond
 
-// chosen compares a replica chosen for promotion with all others that its
-// Sentinel knew to be good: none of them may be better, or have the master's
-// data set where the chosen one has not. A replica that somebody else has made
-// a master already goes first (E-54).
+// chosen compares the replica selected for promotion with all others that its Sentinel knew to be
+// eligible. None may be better, or have the master's data set if the selected one lacks it. A replica
+// that was already promoted by another party takes precedence (E-54).
 //
 // Rule: B-711, E-51, E-54, ADR 0004.
 func (k *checker) chosen(n *Node, at Addr, name string) {
@@ -167,7 +166,7 @@ func (k *checker) chosen(n *Node, at Addr, name string) {
 		k.manuallyChosenAt[k.w.Instance(at)] = k.w.now
 	}
 	r, ok := k.knows(n, at)
-	if k.w.now-max(k.node(n).awake, k.node(n).woke) < freshInfo { // who is down is judged anew, or what was known is old
+	if k.w.now-max(k.node(n).awake, k.node(n).woke) < freshInfo { // the Sentinel is re-evaluating which servers are down, or its information is stale
 		return
 	}
 	if back := k.of(n, name).backTo; back != "" {

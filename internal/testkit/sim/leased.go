@@ -98,7 +98,8 @@ func (k *checker) passedOn(p *Proxy, w kept) {
 	}
 }
 
-// unheard reports whether nobody had to tell the one of the older epoch of the newer one.
+// unheard reports whether no Sentinel was obliged to report the newer epoch to the proxy that has the
+// older one.
 func (k *checker) unheard(a *Proxy, at uint64, b *Proxy, bt uint64) bool {
 	older, newer := a, bt
 	if bt < at {
@@ -108,8 +109,8 @@ func (k *checker) unheard(a *Proxy, at uint64, b *Proxy, bt uint64) bool {
 		slices.Contains(k.alone40[a.group], newer) && !k.spread(a.group, newer)
 }
 
-// spread reports whether most Sentinels know of a configuration. What only one tells is forgotten when
-// that one is silent, as if the Sentinels had been set up anew (P-12).
+// spread reports whether most Sentinels know a configuration. A proxy forgets one that only a single
+// Sentinel reports once that Sentinel stops responding, as if all had lost their state (P-12).
 func (k *checker) spread(name string, epoch uint64) bool {
 	know, all := 0, 0
 	for _, n := range k.w.nodes {
@@ -150,6 +151,6 @@ func (w *World) keepPassing() {
 	}
 }
 
-// proxiesWait is how long after all is in order writes may not flow yet: a vote that
-// came to nothing is confirmed, for which a Sentinel in TILT may be needed.
+// proxiesWait is how long writes may stay blocked after all faults have ended. An election without a
+// result must be followed by one that confirms the master, which may need a Sentinel that is in TILT.
 const proxiesWait = 45 * time.Second

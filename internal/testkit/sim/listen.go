@@ -176,7 +176,7 @@ func (n *Node) ask(client string, r *request) {
 	n.stepAlone(in)
 }
 
-// respond carries an answer of the core to whoever waits for it.
+// respond delivers a reply of the core to the client that waits for it.
 func (n *Node) respond(a sentinel.Respond) {
 	r := n.requests[a.ID]
 	if r == nil {

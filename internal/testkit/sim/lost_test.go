@@ -74,8 +74,8 @@ func TestWritesLostInOrder(t *testing.T) {
 	}
 }
 
-// What a Sentinel knows of a peer's kind is forgotten with the peer, unless
-// another master shares the link, and is learnt anew on the next link.
+// A Sentinel forgets a peer's kind together with the peer, unless another master shares the link, and
+// learns it again on the next link.
 //
 // Rule: E-5, B-104, B-122.
 func TestKindsAreForgottenWithPeers(t *testing.T) {

@@ -79,8 +79,8 @@ func (p *proc) hand(c *conn, end int, m *msg) {
 	p.self.handle(c, end, *m)
 }
 
-// crash ends the process. Its connections are reset, unless its host is down:
-// then nobody hears of it.
+// crash ends the process. Its connections are reset, unless its host is down, in which case the peers
+// notice nothing.
 func (p *proc) crash() {
 	if !p.up {
 		return
@@ -214,7 +214,7 @@ func (w *World) forget() {
 	if w.dead < 64 || w.dead < len(w.conns)/2 {
 		return
 	}
-	keep := make([]*conn, 0, 2*(len(w.conns)-w.dead)) // a new one: somebody may be walking the old
+	keep := make([]*conn, 0, 2*(len(w.conns)-w.dead)) // a new slice, because a caller may be iterating over the old one
 	for _, c := range w.conns {
 		if !c.over {
 			keep = append(keep, c)

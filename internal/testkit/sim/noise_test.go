@@ -68,7 +68,7 @@ func TestNoMoreAttemptsThanOriginalsWithoutAReplica(t *testing.T) {
 	}
 }
 
-// A replica that becomes eligible is promoted at once, whoever has tried.
+// A replica that becomes eligible is promoted immediately, whichever Sentinel has tried before.
 //
 // Rule: E-58.
 func TestReplicaThatBecomesEligibleEndsTheWait(t *testing.T) {

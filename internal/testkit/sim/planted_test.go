@@ -129,7 +129,7 @@ func TestPlantedDefectsAreFound(t *testing.T) {
 			p.input = yes
 		}, nil), 0},
 		{"a promotion is believed without proof", "I-7", plant(unproven, nil), 0},
-		{"nobody ever starts a failover", "I-11", plant(func(p *planted) {
+		{"no Sentinel ever starts a failover", "I-11", plant(func(p *planted) {
 			p.input = func(in sentinel.Input) sentinel.Input {
 				if a, ok := in.(sentinel.Answer); ok && a.Value.Kind == resp.Array && len(a.Value.Elems) == 3 {
 					a.Value.Elems = []resp.Value{resp.Int(0), resp.Str("*"), resp.Int(0)}

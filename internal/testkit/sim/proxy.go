@@ -16,9 +16,9 @@ import (
 // leaseBell is the channel on which Sentinels tell holders of leases to ask again.
 const leaseBell = "__gosentinel__:lease"
 
-// Proxy passes writes on to the master of one group, by the leases of a real Guard. It
-// is what a proxy is to the Sentinels and to the data: one who writes all the time, and
-// acknowledges what the Guard lets him. Make it with AddProxy.
+// Proxy forwards writes to the master of one group, under the leases of a real Guard. It models a
+// proxy as the Sentinels and servers see it: a client that writes continuously, and acknowledges what
+// the Guard allows. Create it with AddProxy.
 type Proxy struct {
 	proc
 	group string
@@ -40,7 +40,7 @@ type Proxy struct {
 	tickDue time.Duration
 	lease   guard.Lease // that is gone by
 	backend *backend
-	kept    []kept // replies that nobody may see yet
+	kept    []kept // replies that must not be forwarded yet
 
 	undercountedAt time.Duration // when it last knew of too few Sentinels for its leases to block an election
 
@@ -106,8 +106,8 @@ func (w *World) Proxies() []*Proxy { return w.proxies }
 // Addr is where p listens.
 func (p *Proxy) Addr() Addr { return p.addr }
 
-// TakePause is the longest time in which p has acknowledged nothing, one that is not
-// over included; it is measured anew from now on.
+// TakePause returns the longest time in which p has acknowledged nothing, including a pause that has
+// not ended, and restarts the measurement.
 func (p *Proxy) TakePause() time.Duration {
 	pause := max(p.longest, p.w.now-p.ackedAt)
 	p.longest = 0
@@ -228,7 +228,7 @@ func (p *Proxy) write() {
 	switch {
 	case b == nil || !b.up:
 	case p.w.now-b.since > backendPatience:
-		p.leave() // the connection may be dead, and nobody says so
+		p.leave() // the connection may be dead without any error
 	case p.supportsSync:
 		p.sendOperation(b)
 	default:

@@ -28,7 +28,7 @@ type Plan struct {
 	Strict    bool          // strict-durability: in one of five worlds
 	Fresh     bool          // hurt from the first moment, some Sentinels start late: in one of eight worlds
 	ByHand    bool          // masters are switched by hand: in one of seven, where no original takes part
-	Forger    bool          // somebody publishes hellos that are not true: in one of six, where no original takes part
+	Forger    bool          // a client publishes false hellos: in one of six worlds, and none with Redis Sentinel
 	Guards    bool          // settings of our own are on: in one of five, where no original takes part
 	Handover  bool          // failovers by hand are coordinated: in one of seven, where no original takes part
 	Proxies   int           // proxies write, under leases: in one of ten worlds
@@ -204,8 +204,8 @@ func (p *Plan) unreachableAfter() time.Duration { return max(200*time.Millisecon
 // not permit; without CONFIG a restart forgets the role, see failRewrite.
 var restricted = []string{"MULTI", "EXEC", "CLIENT", "DISCARD", "CONFIG"}
 
-// restrict lets instances refuse the transaction of SLAVEOF, for good, in one of
-// sixteen worlds: they are at their memory limit, or do not permit what is in it.
+// restrict makes instances permanently refuse the SLAVEOF transaction in one of sixteen worlds,
+// because they are at their memory limit or deny one of its commands.
 //
 // Rule: E-52.
 func (p *Plan) restrict(w *World) {

@@ -33,7 +33,7 @@ func (k *checker) intends(n *Node, e event.Event) {
 		k.node(n).meant = ""
 		return
 	}
-	// A peer that is known anew, or elsewhere, has to say anew what it is (E-5).
+	// A peer that is new, or at a new address, must identify its kind again (E-5).
 	if e.Name == "+sentinel" || e.Name == "+sentinel-invalid-addr" || e.Name == "+sentinel-address-switch" {
 		if peer := k.byID(e.RunID); peer != nil && (e.Name != "+sentinel" || !n.knowsElsewhere(peer, e.Master)) {
 			delete(k.node(n).ours, peer.addr)
@@ -75,8 +75,8 @@ func forcesFullSync(cmds [][]string) bool {
 	return len(cmds) > 3 && cmds[0][0] == "MULTI" && cmds[2][0] == "SLAVEOF" && cmds[2][1] != "NO"
 }
 
-// spares: nobody promotes a replica whose master is up in its own sight, unless
-// by hand, or that master has been spared often. What has begun goes on.
+// spares checks that no Sentinel promotes a replica while it sees the master up, unless the failover
+// is manual or that master has been spared often. A promotion that has begun continues.
 //
 // Rule: E-34.
 func (k *checker) spares(n *Node, s *sentinel.Send) {

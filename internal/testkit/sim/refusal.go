@@ -28,8 +28,8 @@ type standing struct {
 	newer  map[string]time.Duration // when each was first refused a newer one
 }
 
-// proofTakes is how long one who asks for the first time may be refused because the
-// voter is still asking him who he is (E-6).
+// proofTakes is how long a candidate's first request may be refused because the voter is still
+// verifying its identity (E-6).
 const proofTakes = time.Second
 
 // refused: no candidate is refused newer epochs for long because of a vote for
@@ -89,8 +89,7 @@ func (k *checker) promotedSince(leader *Node, since time.Duration) bool {
 	return false
 }
 
-// caution is how long a Sentinel that cannot write its file at its start votes
-// for nobody.
+// caution is how long a Sentinel that cannot write its file at startup casts no vote.
 //
 // Rule: E-45.
 const caution = 5 * time.Second
@@ -100,9 +99,9 @@ const caution = 5 * time.Second
 // Rule: E-45.
 func (k *checker) muted(n *Node) { k.node(n).mute = k.w.now + caution }
 
-// unasked: nobody goes on by force while none of those in reach has answered,
-// before they have had the time to (E-63); in TILT nobody is asked. Only a forced
-// failover may bring one epoch two addresses, so it must not be taken lightly (I-5).
+// unasked checks that no forced failover proceeds before the reachable peers have replied or had time
+// to (E-63). A Sentinel in TILT queries no peer. Only a forced failover may give one epoch two
+// addresses, so it must be a last resort (I-5).
 //
 // Rule: E-63, I-5, B-740.
 func (k *checker) unasked(n *Node, name string, m *masterWatch) {

@@ -113,7 +113,7 @@ func (w *World) disagreement() string {
 				continue
 			}
 			if w.check.reset {
-				continue // a replica that follows another may have been forgotten for good
+				continue // a replica of another replica may have been forgotten permanently
 			}
 			if w.check.fresh && !w.isKnown(i) {
 				continue
@@ -121,7 +121,7 @@ func (w *World) disagreement() string {
 			if i.IsMaster() && w.claimed(i) {
 				continue
 			}
-			to := i.Master() // or nobody
+			to := i.Master() // may be none
 			// Who follows the master of strangers belongs to them.
 			if m := w.Instance(Addr{w.ip(to.IP), to.Port}); m != nil && m.IsMaster() && w.claimed(m) {
 				continue
@@ -151,9 +151,8 @@ func (w *World) namedMost(group string) (most Addr) {
 	return most
 }
 
-// outnumbered reports whether forged hellos have made so many voters that those
-// who are true can never win: one that a file names counts for good, as it may be
-// a Sentinel that is only out of reach. RESET forgets it.
+// outnumbered reports whether forged hellos have added so many voters that the real ones can never
+// win. A saved peer counts until RESET, because it may be a Sentinel that is only unreachable.
 //
 // Rule: E-6, W-28.
 func (w *World) outnumbered(group string) bool {
@@ -168,8 +167,9 @@ func (w *World) outnumbered(group string) bool {
 	return false
 }
 
-// allKnowFew reports whether nobody could win an election with the votes of all that he knows,
-// as where the quorum is all Sentinels, and two sides take each other for strangers after a RESET.
+// allKnowFew reports whether no Sentinel could win an election with the votes of all the peers that it
+// knows. That happens if the quorum is all Sentinels, and two groups do not know each other after a
+// RESET.
 //
 // Rule: G-65, E-80.
 func (w *World) allKnowFew(group string) bool {
@@ -308,9 +308,8 @@ func (n *Node) acquaintances(group string) map[Addr]bool {
 	return known
 }
 
-// forgotten reports whether RESET made all Sentinels forget the replicas of a
-// master for good: they are found again only where it lists them, and this one
-// is none itself.
+// forgotten reports whether RESET has made all Sentinels permanently forget a master's replicas. They
+// are rediscovered only from the master's list, and this server is not a master.
 //
 // Rule: B-102, B-104.
 func (w *World) forgotten(group string) bool {

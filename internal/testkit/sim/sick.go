@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// sickAfter is how long a write may be under way before its Sentinel knows that
-// its disk is sick, and a little for its timer.
+// sickAfter is how long a write may be in progress before its Sentinel knows that the disk has
+// stalled, plus a margin for its timer.
 //
 // Rule: E-17.
 const sickAfter = time.Second + 200*time.Millisecond

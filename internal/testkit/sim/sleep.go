@@ -46,8 +46,8 @@ func (n *Node) Resume() {
 // Rule: E-34.
 const freshAnswer = 2 * time.Second
 
-// realFresh: nobody promotes with votes that are older than the lease in real
-// time, however its clocks run (I-16), unless it is forced.
+// realFresh checks that no Sentinel promotes with votes that are older than the lease in real time,
+// however its clocks run (I-16), unless the failover is forced.
 //
 // Rule: E-34, E-64, R-9.
 func (k *checker) realFresh(n *Node, name string, m *masterWatch) {

@@ -58,8 +58,8 @@ func TestSlowDisk(t *testing.T) {
 	}
 }
 
-// deathsWithin is the time within which the masters of a mass failover die:
-// some while a write is under way.
+// deathsWithin is the period in which the masters of a mass failover die, so that some die during a
+// write.
 const deathsWithin = 300 * time.Millisecond
 
 // As many failovers as the Sentinels admit together (E-19) take slow disks little

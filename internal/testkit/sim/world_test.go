@@ -61,7 +61,7 @@ func TestLink(t *testing.T) {
 			n.does(dialTo(1, m, false), sends(1, 7, "CLIENT SETNAME x", "PING"), sends(1, 8, "ECHO"))
 			w.Run(time.Second)
 		}, "12ms up 1\n14ms answer 7 PONG\n14ms answer 8 ERR unknown command 'ECHO', with args beginning with: "},
-		{"nobody listens: refused after a round trip", func(w *World, n *Node, m *Instance) {
+		{"closed port: refused after a round trip", func(w *World, n *Node, m *Instance) {
 			m.Crash()
 			n.does(dialTo(1, m, false))
 			w.Run(time.Second)

@@ -113,7 +113,7 @@ func (b *Bed) Close() error {
 	return errors.Join(b.claim.release(), os.RemoveAll(b.Dir))
 }
 
-// Port is a port that nobody has been given yet.
+// Port returns a port that this Bed has not handed out yet.
 func (b *Bed) Port() int { return b.claim.port() }
 
 // IP is address n, from 1 to 254, of a loopback network of the Bed's own. It

@@ -78,7 +78,7 @@ func (c *claim) release() error {
 	return c.held.Close()
 }
 
-// unused reports whether nobody else listens within the block.
+// unused reports whether no other process listens within the block.
 func (c *claim) unused() bool {
 	for p := c.first + 1; p < c.first+blockPorts; p++ {
 		ln, err := net.Listen("tcp", ":"+strconv.Itoa(p))

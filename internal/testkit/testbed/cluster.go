@@ -22,13 +22,13 @@ const LongDownAfter = time.Minute
 type ClusterOptions struct {
 	Name            string        // default mm
 	Replicas        int           // default 2
-	Kinds           []Kind        // one for each Sentinel; default three of ours
+	Kinds           []Kind        // one for each Sentinel; default three gosentinels
 	Quorum          int           // default a majority
 	DownAfter       time.Duration // default LongDownAfter
 	FailoverTimeout time.Duration // default 60 s
 	Lines           []string      // further lines of each sentinel.conf
 	RedisLines      []string      // further lines of each redis.conf
-	HTTP            bool          // have one of ours serve it
+	HTTP            bool          // one gosentinel serves HTTP
 }
 
 func (o *ClusterOptions) fill() {

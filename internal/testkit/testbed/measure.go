@@ -108,8 +108,8 @@ func collect(ctx context.Context, seen <-chan sight, begin time.Time, sentinels 
 	return out, nil
 }
 
-// probe looks once a period until it sees something, and says when that was.
-// A connection that breaks is made anew.
+// probe polls once a period until look returns a result, and returns that with its time. It reconnects
+// if the connection breaks.
 func probe(ctx context.Context, c *Client, addr, pass string, look func(*Client) string) (string, time.Time) {
 	defer func() { c.Close() }()
 	tick := time.NewTicker(probePeriod)

@@ -107,8 +107,8 @@ func (p *Process) Signal(s syscall.Signal) {
 	}
 }
 
-// Stop asks the process to end by SIGTERM and waits up to patience for it,
-// then kills it. It reports whether the process ended by itself.
+// Stop sends SIGTERM, waits up to patience for the process to exit, and then kills it. It reports
+// whether the process exited without being killed.
 func (p *Process) Stop(patience time.Duration) bool {
 	if !p.Running() {
 		return true
@@ -117,8 +117,8 @@ func (p *Process) Stop(patience time.Duration) bool {
 	return p.Wait(patience)
 }
 
-// Wait waits up to patience for the process to end, then kills it. It reports
-// whether the process ended by itself.
+// Wait waits up to patience for the process to exit, and then kills it. It reports whether the process
+// exited without being killed.
 func (p *Process) Wait(patience time.Duration) bool {
 	if p.done == nil {
 		return true

@@ -66,7 +66,7 @@ type RedisClusterOptions struct {
 	Places      []Place       // of the hosts; default: addresses of the Bed's own network
 	NodeTimeout time.Duration // default 1 s
 	Lines       []string      // further lines of each redis.conf
-	Apart       bool          // the nodes are empty and know nobody: redis-cli is to make the cluster
+	Apart       bool          // the nodes are empty and know no peers, so that redis-cli can create the cluster
 
 	Kinds         []Kind        // of the Sentinels, one for each of the first hosts; default none
 	DownAfter     time.Duration // default LongDownAfter
@@ -129,8 +129,8 @@ func (b *Bed) RedisCluster(o RedisClusterOptions) (*RedisCluster, error) {
 	return c, c.addSentinels(b, o)
 }
 
-// addNodes prepares the nodes. They find in their files what a cluster that has
-// run before would have left there, so nobody has to introduce them.
+// addNodes prepares the nodes. Their files contain what an earlier run of the cluster would have left,
+// so they need no CLUSTER MEET.
 func (c *RedisCluster) addNodes(b *Bed, o RedisClusterOptions) error {
 	for shard, hosts := range o.Layout {
 		port, bus := b.nodePorts()

@@ -100,7 +100,7 @@ func (c *RedisCluster) Owner(shard int) (*Node, error) {
 		}
 	}
 	if owner == nil {
-		return nil, fmt.Errorf("nobody owns shard %d", shard+1)
+		return nil, fmt.Errorf("no node owns shard %d", shard+1)
 	}
 	return owner, nil
 }

@@ -13,8 +13,8 @@ import (
 	"gosentinel/internal/wire/resp"
 )
 
-// Scripted are nodes that answer what a test has written down, at addresses that
-// exist nowhere else: whoever is to reach them dials by Dial.
+// Scripted are fake nodes with replies that a test has specified. Their addresses are not real, and
+// can be reached only through Dial.
 type Scripted struct {
 	dir  string
 	mu   sync.Mutex

@@ -36,7 +36,7 @@ func TestBedsDoNotShare(t *testing.T) {
 	require.NoFileExists(t, a.Dir)
 }
 
-// A block in which somebody else listens is passed over.
+// A block in which another process listens is skipped.
 func TestClaimSkipsUsedPorts(t *testing.T) {
 	first, err := take(0, false)
 	require.NoError(t, err)
@@ -63,7 +63,7 @@ func TestWorker(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "hello", string(got))
 	require.NoError(t, w.Close())
-	require.True(t, w.Wait(10*time.Second), "it ended by itself")
+	require.True(t, w.Wait(10*time.Second), "it exits without being killed")
 	require.Equal(t, "started\n", w.Tail(100))
 }
 
@@ -93,7 +93,7 @@ func TestProcesses(t *testing.T) {
 		}
 		return nil
 	}))
-	require.False(t, q.Stop(50*time.Millisecond), "it does not end by itself")
+	require.False(t, q.Stop(50*time.Millisecond), "it has to be killed")
 	require.False(t, q.Running())
 
 	r, err := b.process("done", []string{"sh", "-c", "exit 3"})

@@ -102,9 +102,9 @@ func receiver(x ast.Expr) string {
 	}
 }
 
-// has reports whether a name as pages spell it may be there: package.Name,
-// Type.member, package.Type.member. What begins with neither a package nor a type
-// of ours is somebody else's.
+// has reports whether a name as the manual spells it may exist: package.Name, Type.member or
+// package.Type.member. A name that begins with no package or type of this project is assumed to be
+// external.
 func (n *names) has(word string) bool {
 	if !strings.Contains(word, ".") {
 		return !camelName.MatchString(word) || n.all[word]

@@ -39,7 +39,7 @@ type Tree struct {
 	Root  string
 }
 
-// skipped are folders that hold nothing of ours.
+// skipped are the directories that contain no project sources.
 var skipped = []string{".git", "bin", "node_modules"}
 
 // Load reads the repository at root.
