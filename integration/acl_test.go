@@ -10,8 +10,8 @@ import (
 	"gosentinel/internal/testkit/testbed"
 )
 
-// guarded are a Sentinel of ours and an original that both watch one master,
-// and have the user `u` with the rules of each row in turn.
+// guarded starts a gosentinel and a Redis Sentinel that monitor one master. Both get the user `u` with
+// each row's rules in turn.
 func guarded(t *testing.T) (ours, original *testbed.Sentinel) {
 	t.Helper()
 	fixture.NeedsOriginal(t)

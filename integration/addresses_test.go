@@ -17,8 +17,7 @@ import (
 	"gosentinel/internal/wire/reply"
 )
 
-// forwarder is a port mapping: whoever connects to one address talks to
-// another.
+// forwarder is a port mapping: it forwards connections from one address to another.
 type forwarder struct {
 	host string // of the outside
 	port int
@@ -86,8 +85,8 @@ func (f *forwarder) close() {
 
 func (f *forwarder) addr() string { return fmt.Sprintf("%s:%d", f.host, f.port) }
 
-// behind is a cluster in which everybody sits behind a port mapping and
-// announces the outside of it.
+// behind is a cluster in which every process is behind a port mapping and announces the external
+// address.
 type behind struct {
 	redis     []*testbed.Redis
 	sentinels []*testbed.Sentinel
@@ -223,7 +222,7 @@ func TestIPv6(t *testing.T) {
 			c := &testbed.Cluster{Name: "mm", Events: &testbed.Events{}}
 			t.Cleanup(c.Events.Close)
 			for i, host := range tc.redis {
-				// Everybody listens on both, and is known by one.
+				// Every process listens on both addresses and announces one.
 				o := testbed.RedisOptions{Host: host, Bind: "127.0.0.1 ::1", Lines: []string{
 					fmt.Sprintf("replica-priority %d", 10*(i+1)), "replica-announce-ip " + host,
 				}}

@@ -12,12 +12,12 @@ import (
 	"gosentinel/internal/testkit/testbed"
 )
 
-// Two of three Sentinels know the master by one address, the third by another.
-// Nobody points the replica to the address that it knows itself, in the face of
-// the others: with originals it is torn between the names of one server.
+// Two of three Sentinels know the master by one address, and the third by another. No Sentinel
+// repoints the replica to its own alias against the others. Redis Sentinels move it back and forth
+// between the names of one server.
 //
 // Rule: R-24.
-func TestNobodyRepointsByAnAlias(t *testing.T) {
+func TestNoSentinelRepointsByAnAlias(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []testbed.Kind{testbed.Ours, testbed.Original} {
 		t.Run(fmt.Sprint(kind), func(t *testing.T) {
@@ -69,7 +69,8 @@ func alias(t *testing.T, kind testbed.Kind) {
 	require.NoError(t, replica.Follows(master.Addr()))
 }
 
-// The only replica announces another address of its master as its own: nobody is promoted, as that is the master.
+// The only replica announces another address of its master as its own. It is not promoted, because
+// that address is the master.
 //
 // Rule: B-711, G-11.
 func TestTheMasterIsNoReplicaOfItsOwn(t *testing.T) {

@@ -19,7 +19,7 @@ func TestClusterLinesBesideTheOriginal(t *testing.T) {
 	t.Parallel()
 	fixture.NeedsOriginal(t)
 	bed := fixture.Bed(t)
-	node, replica, peer := bed.Port(), bed.Port(), bed.Port() // nobody is there
+	node, replica, peer := bed.Port(), bed.Port(), bed.Port() // unused ports
 	lines := strings.Split(strings.NewReplacer("NODE", fmt.Sprint("127.0.0.1 ", node), "REPLICA", fmt.Sprint("127.0.0.1 ", replica),
 		"PEER", fmt.Sprint("127.0.0.1 ", peer), "ADDRESS", fmt.Sprint("127.0.0.1:", node)).Replace(
 		`# the cache

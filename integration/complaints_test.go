@@ -131,7 +131,7 @@ func TestSentinelsThatCannotBeUsedAreTold(t *testing.T) {
 		fixture.Until(t, 30*time.Second, func() error {
 			v, err := r.Do("PUBLISH", "__sentinel__:hello", fmt.Sprintf("127.0.0.1,%d,%s,0,mm,%s,%d,0", port, id, r.Host, r.Port))
 			if err == nil && v.Int == 0 {
-				err = errors.New("nobody has subscribed")
+				err = errors.New("no client has subscribed")
 			}
 			return err
 		})

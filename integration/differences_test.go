@@ -10,9 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// difference is one intended difference: where a request matches, the text of
-// the original's answer, changed so, is the text of ours. It is applied in any
-// case: ours must differ.
+// difference is one intended difference. For a matching request, Redis Sentinel's reply with this
+// change must equal gosentinel's. The change is always applied, so the replies must differ.
 type difference struct {
 	name     string // with the rule that wants it
 	why      string

@@ -17,15 +17,14 @@ import (
 // harness's fault.
 var alone = flag.Bool("alone", false, "compare the original with itself")
 
-// live starts a master with two replicas for the scripts that want real
-// instances. Both Sentinels watch them, and do not hear of each other, since
-// PUBLISH is renamed for them. The replicas have priority 0, so that nobody
-// promotes them.
+// live starts a master with two replicas for the scripts that need real servers. Both Sentinels
+// monitor them, but do not discover each other, because PUBLISH is renamed for them. The replicas have
+// priority 0, so neither is promoted.
 func live(t *testing.T) map[string]string {
 	bed := fixture.Bed(t)
 	m, err := bed.Redis("master", testbed.RedisOptions{})
 	require.NoError(t, err)
-	// A port where somebody listens, and never answers.
+	// A port that accepts connections and never replies.
 	silent, err := net.Listen("tcp", "0.0.0.0:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { silent.Close() })

@@ -18,8 +18,8 @@ import (
 // floodLimit is how many hellos a flood has at most.
 const floodLimit = 60_000
 
-// flood publishes forged hellos on an instance until it is stopped: rising
-// epochs, host names that nobody has, places where no Sentinel is, and junk.
+// flood publishes forged hellos on a server until it is stopped: rising epochs, unknown host names,
+// addresses without a Sentinel, and junk.
 func flood(r *testbed.Redis, ids []string, stop <-chan struct{}, sent *atomic.Int64) {
 	var c *testbed.Client
 	for i := 0; i < floodLimit; {
@@ -117,7 +117,7 @@ func TestFailoverDuringAFloodOfHellos(t *testing.T) {
 	}
 	atLeast(10_000)
 	for _, s := range c.Sentinels {
-		require.NoError(t, s.Sees("mm", 2, 2), "nobody moves")
+		require.NoError(t, s.Sees("mm", 2, 2), "the known replicas and peers are unchanged")
 	}
 	old.Kill()
 	now, err := c.Agree(old, time.Minute)

@@ -13,11 +13,10 @@ import (
 	"gosentinel/internal/wire/reply"
 )
 
-// Somebody who may publish on the monitored Redis says that the other Sentinels
-// live where the first does, or at each other's place. Then two of three are
-// stopped, and the master dies. Ours is left alone and promotes nobody: what
-// answers there is not whom it has asked for. The original votes for itself
-// through the forged addresses, and promotes.
+// A client that may publish on the monitored Redis claims that the other Sentinels are at the first
+// one's address, or at each other's. Then two of three are stopped, and the master dies. The remaining
+// gosentinel promotes no replica, because the process at those addresses has the wrong run ID. Redis
+// Sentinel votes for itself through the forged addresses, and promotes.
 //
 // Rule: E-6, S-1, S-4.
 func TestForgedHellosMakeNoVoters(t *testing.T) {
@@ -25,7 +24,7 @@ func TestForgedHellosMakeNoVoters(t *testing.T) {
 	for _, kind := range []testbed.Kind{testbed.Ours, testbed.Original} {
 		for _, tc := range []struct {
 			name     string
-			stranger bool // run ids that nobody has
+			stranger bool // use run IDs that no Sentinel has
 		}{{"the others at our address", false}, {"a stranger at our address, another peer too", true}} {
 			t.Run(fmt.Sprintf("%v %s", kind, tc.name), func(t *testing.T) {
 				t.Parallel()
@@ -113,7 +112,7 @@ func forge(t *testing.T, c *testbed.Cluster, stranger bool) {
 		require.NotContains(t, text, ids[0], "it has never been a Sentinel")
 	}
 
-	// The others come back: it fails over as ever.
+	// When the others return, it fails over as usual.
 	for _, s := range c.Sentinels[1:] {
 		require.NoError(t, s.Up())
 	}

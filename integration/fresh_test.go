@@ -10,10 +10,9 @@ import (
 	"gosentinel/internal/testkit/testbed"
 )
 
-// Three Sentinels that started with empty files and have met fail over at once:
-// each knows, from the others, that nobody is missing. Their waiting time is
-// made half an hour, so that it is not what has passed. Originals tell whom they
-// know too.
+// Three Sentinels that started with empty files and have discovered each other fail over immediately,
+// because each learns from the others that no peer is missing. Their discovery wait is set to half an
+// hour, so that it cannot have expired. Redis Sentinels report their peers too.
 //
 // Rule: E-18, W-35.
 func TestFreshSentinelsThatHaveMetDoNotWait(t *testing.T) {

@@ -301,7 +301,7 @@ func (g grammar) client(conn string) []string {
 	case 6:
 		return words(first, "ID")
 	case 7, 8:
-		if other == conn { // whoever ends itself is in the table
+		if other == conn { // the table covers a client that kills itself
 			return words(first, "KILL ID 99999")
 		}
 		return words(first, "KILL", g.pick("{addr:"+other+"}", "ID {id:"+other+"}", "ADDR {addr:"+other+"}", "ID {id:"+other+"} TYPE normal", "ID {id:"+other+"} USER u1", "USER u1 SKIPME yes", "ADDR {addr:"+other+"} SKIPME no"))
@@ -348,7 +348,7 @@ func (g grammar) pubsub(conn string) []string {
 	return g.publish()
 }
 
-// publish is PUBLISH of a hello, mostly of a peer that nobody answers for.
+// publish returns a PUBLISH of a hello, usually from a peer that does not exist.
 func (g grammar) publish() []string {
 	id := strings.Repeat(g.pick("a", "b", "c"), 40)
 	hello := fmt.Sprintf("127.0.0.%s,{silent},%s,0,%s,127.0.0.1,%s,0", g.pick("7", "8", "9"), id, g.pick("mm", "mm", "nosuch"), "{silent}")

@@ -166,7 +166,7 @@ func restartsEmpty(t *testing.T, diskless string) int64 {
 	require.NoError(t, old.Up())
 	now, err := c.Agree(old, 15*time.Second)
 	if err != nil && diskless == "no" {
-		now = old // nobody had the data any more
+		now = old // no server had the data any more
 	} else {
 		require.NoError(t, err)
 	}
@@ -194,7 +194,7 @@ func TestACrashIsSeenByTheRefusal(t *testing.T) {
 		old.Kill()
 		fixture.Until(t, 15*time.Second, func() error {
 			if !slices.ContainsFunc(c.Redis, func(r *testbed.Redis) bool { return r != old && r.IsMaster() == nil }) {
-				return errors.New("nobody takes writes")
+				return errors.New("no server accepts writes")
 			}
 			return nil
 		})
@@ -207,9 +207,9 @@ func TestACrashIsSeenByTheRefusal(t *testing.T) {
 	t.Logf("%d masters killed: another one takes writes after %s, and all Sentinels name it after %s", *switchovers, spread(writable), spread(known))
 }
 
-// Who may publish on an instance redirects an original, which connects to him and sends
-// the password of the database. Where signatures are required, and he lacks the secret, he
-// can do neither.
+// A client that may publish on a server can redirect Redis Sentinel, which then connects to the
+// client's address and sends the database password. If signatures are required and the client lacks
+// the secret, neither happens.
 //
 // Rule: G-94, G-96, I-35.
 func TestForgedHellosWithoutTheSecret(t *testing.T) {
@@ -235,7 +235,7 @@ func TestForgedHellosWithoutTheSecret(t *testing.T) {
 						return
 					}
 					said := make([]byte, 1000)
-					n, _ := conn.Read(said) // who says nothing has called all the same
+					n, _ := conn.Read(said) // a connection without data counts too
 					conn.Close()
 					called <- string(said[:n])
 				}
@@ -267,19 +267,19 @@ func TestForgedHellosWithoutTheSecret(t *testing.T) {
 	}
 }
 
-// hears reports by nil that somebody has said a word.
+// hears returns nil if a connection has sent the word.
 func hears(called <-chan string, word string) error {
 	for len(called) > 0 {
 		if strings.Contains(<-called, word) {
 			return nil
 		}
 	}
-	return fmt.Errorf("nobody has said %q", word)
+	return fmt.Errorf("no connection has sent %q", word)
 }
 
-// A FAILOVER that somebody sends to the server itself: ours name the new master within
-// seconds. Originals name the old one, which is read-only, till they promote another
-// replica in place of the new master.
+// An operator sends FAILOVER directly to the server. gosentinel reports the new master within seconds.
+// Redis Sentinels report the old, read-only one until they promote another replica in place of the new
+// master.
 //
 // Rule: G-30, G-31, G-32, I-24.
 func TestAFailoverOfTheServerIsFollowed(t *testing.T) {

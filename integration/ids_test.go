@@ -12,10 +12,9 @@ import (
 	"gosentinel/internal/testkit/testbed"
 )
 
-// Whoever writes `sentinel myid` himself may write any 40 characters, which are
-// then the id of a Sentinel for everybody: it is met, asked, voted for, and
-// leads or follows a failover, in any mix with originals, and its id stands in
-// the files of the others, which load.
+// A manually written `sentinel myid` may have any 40 characters. All peers accept that ID: the
+// Sentinel is discovered, queried and voted for, and leads or follows a failover in any mix with Redis
+// Sentinel. The peers save the ID, and their files still load.
 //
 // Rule: B-422, R-19, C-52.
 func TestIDsThatAreNotHexadecimal(t *testing.T) {

@@ -46,9 +46,8 @@ func watcher(t *testing.T, kind testbed.Kind, wrapper []string, lines ...string)
 	return r, s
 }
 
-// redis #5226: sentinel.conf is a file that is mounted by itself, as container
-// platforms do; it cannot be renamed over, and every rewrite fails for good.
-// Ours writes it in place.
+// redis #5226: sentinel.conf is a single-file bind mount, as on container platforms. It cannot be
+// replaced by a rename, so every rewrite fails. gosentinel writes it in place.
 //
 // Rule.
 func TestIssue5226BindMountedFileIsWritten(t *testing.T) {
@@ -145,13 +144,12 @@ func TestIssue14970LineFeedInjectsNoDirective(t *testing.T) {
 	}
 }
 
-// redis #2099: a malformed hello crashes Sentinel. Hellos of every sort of
-// nonsense, by the master's channel and by PUBLISH at its own port: it lives
-// on, knows nobody new and has adopted nothing. (The original survives these
-// today, but takes some for a Sentinel.)
+// redis #2099: a malformed hello crashes Sentinel. After all kinds of malformed hellos, on the
+// master's channel and by PUBLISH on its own port, gosentinel keeps running, adds no peer and adopts
+// nothing. (Redis Sentinel now survives these, but takes some for a peer.)
 //
 // Rule, B-422.
-func TestIssue2099MalformedHelloHarmsNobody(t *testing.T) {
+func TestIssue2099MalformedHelloIsHarmless(t *testing.T) {
 	t.Parallel()
 	r, s := watcher(t, testbed.Ours, nil)
 	id := strings.Repeat("a", 40)
@@ -274,10 +272,9 @@ func residentKB(t *testing.T, pid int) int {
 // manyMasters is where the original stalls: near 2,000.
 const manyMasters = 2000
 
-// redis #2257, #14343: near 2,000 masters connections stall and a core is busy
-// for ever. One Sentinel of ours is given 2,000 and has links to all, and their
-// INFO, within seconds. (The original beside it never gets there: it was
-// measured at 96 % of a core; it is not run here for that.)
+// redis #2257, #14343: near 2,000 masters, connections stall and a core stays busy. One gosentinel
+// with 2,000 masters has links to all of them, and their INFO, within seconds. (Redis Sentinel never
+// gets there and was measured at 96% of a core, so it is not run here.)
 //
 // Rule: R-14, W-34.
 func TestIssue14343TwoThousandMastersConnect(t *testing.T) {

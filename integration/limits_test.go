@@ -46,8 +46,8 @@ func TestEpochsAtTheirMaximumInAFile(t *testing.T) {
 	require.Contains(t, readText(t, s.Conf), "sentinel current-epoch "+most+"\n")
 }
 
-// A file whose times are at their maximum: nobody is ever down, and a failover
-// by hand finds the replica good and promotes it. The original's sums overflow.
+// With all times in the file at their maximum, no server is ever down, and a manual failover finds the
+// replica eligible and promotes it. Redis Sentinel's sums overflow.
 //
 // Rule: C-55, B-311, B-711.
 func TestTimesAtTheirMaximumInAFile(t *testing.T) {

@@ -160,8 +160,8 @@ func opening(t *testing.T, kind testbed.Kind, pass string) (first []string) {
 	return first
 }
 
-// Every instance has two connections from each Sentinel, for good, and every
-// Sentinel one from each peer.
+// Every server has two permanent connections from each Sentinel, and every Sentinel has one from each
+// peer.
 //
 // Rule: R-21, B-121, B-1207.
 func TestConnectionsOfACluster(t *testing.T) {
@@ -191,7 +191,7 @@ func TestConnectionsOfACluster(t *testing.T) {
 	}
 }
 
-// sentinelsAt counts the connections of Sentinels to somebody, by their names.
+// sentinelsAt counts the Sentinels' connections to a process, by their client names.
 func sentinelsAt(t *testing.T, at interface {
 	Do(args ...string) (resp.Value, error)
 }) map[string]int {

@@ -12,8 +12,8 @@ import (
 	"gosentinel/internal/testkit/testbed"
 )
 
-// What clients, and whoever may publish on a monitored Redis, say reaches no
-// terminal that shows the log as it is. The original prints it so.
+// Text from clients, or published on a monitored Redis, does not reach the log with its control bytes.
+// Redis Sentinel prints it unescaped.
 //
 // Rule: C-113.
 func TestControlBytesDoNotReachTheLog(t *testing.T) {

@@ -13,11 +13,10 @@ import (
 	"gosentinel/internal/wire/reply"
 )
 
-// What the Sentinels watch as a master is a healthy replica: they were given the
-// wrong address, or somebody has switched by hand. After B-311's wait they settle
-// on the master that it follows, by an election and without promoting anybody,
-// with an original among them too. Originals alone send clients to the replica
-// for as long as anybody watches.
+// The configured master is a healthy replica, because the Sentinels were given the wrong address or an
+// operator has switched manually. After the wait of B-311 they elect a leader and adopt the master
+// that it follows, without a promotion, even with a Redis Sentinel among them. Redis Sentinels alone
+// keep sending clients to the replica.
 //
 // Rule: E-81, B-311.
 func TestAMasterThatIsAReplicaLeadsToItsMaster(t *testing.T) {
@@ -82,10 +81,10 @@ func misplaced(t *testing.T, kinds []testbed.Kind) {
 	require.NoError(t, seed.Follows(master.Addr()))
 	require.NoError(t, master.IsMaster())
 	require.Equal(t, runID, redisID(t, master))
-	require.Empty(t, events.Named(begin, "", "+promoted-slave"), "nobody is promoted")
+	require.Empty(t, events.Named(begin, "", "+promoted-slave"), "no replica is promoted")
 	v, err := seed.Do("INFO", "commandstats")
 	require.NoError(t, err)
-	require.NotContains(t, v.Str, "cmdstat_slaveof", "and nobody was told anything")
+	require.NotContains(t, v.Str, "cmdstat_slaveof", "no server was reconfigured")
 	logs := ""
 	for _, s := range sentinels {
 		logs += s.Tail(1 << 20)

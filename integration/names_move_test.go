@@ -28,10 +28,9 @@ func (c *namesCluster) moves(t *testing.T, i int, ip string, master *testbed.Red
 	t.Cleanup(func() { timer.Stop() })
 }
 
-// A replica, a peer and the master come back under another IP: each is found
-// again by its name, at once if the name server knows it already, and later if
-// it goes on giving the old address for some seconds. Nothing is failed over,
-// nobody is counted twice.
+// A replica, a peer and the master return with another IP. Each is found by its name: immediately if
+// the name server has the new address, and later if it returns the old one for some seconds. There is
+// no failover, and none is counted twice.
 //
 // Rule: R-10, B-1120, B-102, B-430.
 func TestInstanceChangesIP(t *testing.T) {

@@ -12,9 +12,8 @@ import (
 	"gosentinel/internal/wire/reply"
 )
 
-// The name server stops answering, and then the master dies: nobody waits for
-// a lookup, no Sentinel enters TILT, the failover takes its usual time, and a
-// Sentinel that starts meanwhile answers at once.
+// The name server stops responding, and then the master dies. No Sentinel waits for a lookup or enters
+// TILT, the failover takes its usual time, and a Sentinel that starts meanwhile responds immediately.
 //
 // Rule: R-10, R-14 (#13866, #13034), B-1124, R-18.
 func TestNameServerFallsSilent(t *testing.T) {
@@ -73,7 +72,7 @@ func TestNameServerFallsSilent(t *testing.T) {
 	t.Logf("all connected %v after the name server is back", time.Since(back).Round(time.Millisecond))
 	p.neverBlocked(t)
 	c.quiet(t, begin)
-	require.Equal(t, before, sentinelLines(t, s), "nobody came or went")
+	require.Equal(t, before, sentinelLines(t, s), "no peer was added or removed")
 	require.NoError(t, c.name(1, []string{"name", "name", "name"}))
 	loadInOriginal(t, c.Cluster)
 }

@@ -17,7 +17,7 @@ import (
 
 // namesOptions say how a cluster with host names is made.
 type namesOptions struct {
-	kinds   []testbed.Kind // one for each Sentinel; default three of ours
+	kinds   []testbed.Kind // one for each Sentinel; default three gosentinels
 	resolve []bool         // resolve-hostnames of each; missing: yes
 	show    []bool         // announce-hostnames of each; missing: yes
 	byIP    []bool         // the Sentinel's file names the master by IP
@@ -228,10 +228,9 @@ func (c *namesCluster) quiet(t *testing.T, begin time.Time) {
 	}
 }
 
-// The four combinations of resolve-hostnames and announce-hostnames, and mixed
-// settings within one quorum, through a failover and back: everybody names the
-// new master in the form of his own settings, and every file that was written
-// is understood by the original.
+// The four combinations of resolve-hostnames and announce-hostnames, and mixed settings within one
+// quorum, through a failover and back. Each Sentinel reports the new master in the form that its own
+// settings select, and Redis Sentinel can load every file that was written.
 //
 // Rule: B-1120 to B-1123, C-56, C-103.
 func TestNamesThroughFailover(t *testing.T) {
@@ -239,8 +238,8 @@ func TestNamesThroughFailover(t *testing.T) {
 	for _, tc := range []struct {
 		name string
 		o    namesOptions
-		// How the Sentinels show redis2 after the failover, whoever led it: by
-		// name, by IP or, "", either: as the leader announced it.
+		// shown is how each Sentinel shows redis2 after the failover: by name, by IP or, if "", in
+		// whichever form the leader announced.
 		shown []string
 	}{
 		{"no, no", namesOptions{plain: true, resolve: []bool{false, false, false}, show: []bool{false, false, false}, byIP: []bool{true, true, true}},

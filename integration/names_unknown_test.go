@@ -15,11 +15,11 @@ import (
 	"gosentinel/internal/wire/reply"
 )
 
-// Names that do not resolve, in the file, in INFO, in a hello and in MONITOR:
-// the instances exist, by their names, and are dialled when the names resolve.
-// The file is understood by both programs; but the original calls a replica
-// without an IP by its port alone, and without announce-hostnames refuses two
-// of one port as duplicates, whoever wrote them. So they differ here.
+// Names that do not resolve, in the file, in INFO, in a hello and in MONITOR. The instances exist
+// under their names, and are dialled once the names resolve. Both programs can load the file. However,
+// Redis Sentinel names a replica without an IP by its port alone, and without announce-hostnames
+// rejects two with one port as duplicates, whichever program wrote them. The ports therefore differ
+// here.
 //
 // Rule: R-10, R-14 (valkey #2158, #4530), B-102, B-1120, C-56, C-103.
 func TestNamesThatDoNotResolve(t *testing.T) {

@@ -47,10 +47,9 @@ func dialWire(network, addr string) (*wireConn, error) {
 	return &wireConn{Conn: conn, user: "default"}, nil
 }
 
-// exchange writes raw and then a command that nobody knows, and returns all
-// replies up to that command's error, which is the last of its batch whatever
-// the state of the connection is: unknown commands are refused before the
-// password, the subscribed mode and the pause.
+// exchange writes raw and then an unknown command, and returns all replies up to that command's error.
+// The error ends the batch in any connection state, because unknown commands are refused before the
+// checks for the password, subscribed mode and the pause.
 func (c *wireConn) exchange(raw []byte) []node {
 	c.marks++
 	name := fmt.Sprintf("zzmark%d", c.marks)
@@ -145,7 +144,7 @@ type side struct {
 	*testbed.Sentinel
 	network, addr string
 	resp3         bool
-	dials         bool // it is busy connecting to somebody: flags do not tell how far it is
+	dials         bool // a connection attempt is in progress, and the flags do not show its stage
 	anyRules      bool // the text of ACL rules is not compared
 	conns         map[string]*wireConn
 	control       *wireConn // asks what only the loop answers, to know that all before is done
@@ -196,9 +195,8 @@ func (s *side) settle() {
 	}
 }
 
-// newControl opens a connection for the test itself. It subscribes, since ours
-// has a command of a subscriber wait until all events before its answer are on
-// their way to everybody.
+// newControl opens a connection for the test itself. It subscribes, because gosentinel delays a
+// subscriber's reply until all earlier events are queued for every subscriber.
 func (s *side) newControl() *wireConn {
 	c, err := dialWire(s.network, s.addr)
 	if err != nil {
@@ -321,7 +319,8 @@ func (s *side) run(o *op) []heard {
 	c.note(o, all[0].all)
 	var settled bool
 	if c.sub && !c.closed && !o.end && o.first == 0 && causesEvents.Match(raw) {
-		// An event of ours that waits for the disk comes behind the answer to what caused it.
+		// In gosentinel, an event that waits for the disk follows the reply to the command that caused
+		// it.
 		s.settle()
 		settled = true
 		all[0].all = append(all[0].all, c.exchange(nil)...)
@@ -387,8 +386,8 @@ type heard struct {
 	all  []node
 }
 
-// pair is an original and one of ours (or two originals) that run side by
-// side on the same configuration.
+// pair is a Redis Sentinel and a gosentinel (or two Redis Sentinels) that run side by side with the
+// same configuration.
 type pair struct {
 	bed      *testbed.Bed
 	want, is *side

@@ -12,9 +12,9 @@ import (
 	"gosentinel/internal/testkit/testbed"
 )
 
-// Where everybody can make names (`/tmp`), another user plants what a start
-// looks for beside sentinel.conf: it starts on the file that it was given, saves
-// it, and runs, follows and waits for nothing that was planted.
+// In a world-writable directory such as /tmp, another user plants the files that startup looks for
+// next to sentinel.conf. The Sentinel starts with the file that it was given and saves it. It runs,
+// follows and waits for nothing that was planted.
 //
 // Rule: R-5, R-26.
 func TestPlantedFiles(t *testing.T) {
@@ -22,7 +22,7 @@ func TestPlantedFiles(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("needs root, to give files away")
 	}
-	const nobody = 65534
+	const unprivilegedID = 65534
 	for _, tc := range []struct {
 		name string
 		make func(t *testing.T, name, evil string)
@@ -32,7 +32,7 @@ func TestPlantedFiles(t *testing.T) {
 		}},
 		{"link", func(t *testing.T, name, evil string) {
 			require.NoError(t, os.WriteFile(name+".target", []byte(evil), 0o644))
-			require.NoError(t, os.Lchown(name+".target", nobody, nobody))
+			require.NoError(t, os.Lchown(name+".target", unprivilegedID, unprivilegedID))
 			require.NoError(t, os.Symlink(name+".target", name))
 		}},
 		{"pipe", func(t *testing.T, name, _ string) { require.NoError(t, syscall.Mkfifo(name, 0o666)) }},
@@ -51,7 +51,7 @@ func TestPlantedFiles(t *testing.T) {
 			require.NoError(t, os.WriteFile(evil, []byte("#!/bin/sh\n"), 0o755))
 			for _, name := range []string{s.Conf + ".gosentinel-copy", filepath.Join(dir, "pid")} {
 				tc.make(t, name, readText(t, s.Conf)+"sentinel notification-script mm "+evil+"\n")
-				require.NoError(t, os.Lchown(name, nobody, nobody))
+				require.NoError(t, os.Lchown(name, unprivilegedID, unprivilegedID))
 			}
 			require.NoError(t, s.Up())
 			_, err = s.Do("SENTINEL", "SET", "mm", "quorum", "3")
@@ -77,7 +77,7 @@ func TestPlantedFiles(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, os.Chmod(filepath.Dir(s.Conf), 0o777|os.ModeSticky))
 		require.NoError(t, os.WriteFile(stateFile(s), []byte("sentinel notification-script mm /bin/true\n"), 0o644))
-		require.NoError(t, os.Chown(stateFile(s), nobody, nobody))
+		require.NoError(t, os.Chown(stateFile(s), unprivilegedID, unprivilegedID))
 		require.Error(t, s.Up())
 		require.Contains(t, readText(t, s.Log), "Fatal error, can't open config file '"+stateFile(s)+"': it belongs to another user")
 	})

@@ -83,10 +83,9 @@ func (n *trio) inOrder(t *testing.T) {
 	})
 }
 
-// What surrounds SLAVEOF in its transaction is not permitted, or not known by
-// its name: the replica is promoted all the same, the other re-pointed, the old
-// master demoted when it is back. The original gives up, and tries again for
-// ever, where the transaction is discarded as a whole.
+// The commands around SLAVEOF in its transaction are denied or renamed. The replica is still promoted,
+// the other one repointed, and the old master demoted when it returns. Where the whole transaction is
+// discarded, Redis Sentinel aborts and retries forever.
 //
 // Rule: E-52, B-713.
 func TestRefusedTransactionsDoNotStopAFailover(t *testing.T) {
@@ -136,8 +135,8 @@ func TestRefusedTransactionsDoNotStopAFailover(t *testing.T) {
 	}
 }
 
-// The old master is at its memory limit and takes no transaction: it is demoted
-// all the same. With the original both go on as masters.
+// The old master is at its memory limit and accepts no transaction, but is still demoted. With Redis
+// Sentinel, both servers stay masters.
 //
 // Rule: E-52, E-57, R-17.
 func TestAMasterAtItsMemoryLimitIsDemoted(t *testing.T) {

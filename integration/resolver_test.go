@@ -76,7 +76,7 @@ func (d *stubDNS) Silent(yes bool) {
 	d.silent = yes
 }
 
-// Asked is how often somebody has asked for a name.
+// Asked returns how often a name has been queried.
 func (d *stubDNS) Asked(name string) int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -134,7 +134,7 @@ func (d *stubDNS) reply(query []byte) ([]byte, time.Duration) {
 		answers = bytesOf.BigEndian.AppendUint16(answers, dnsPointer)
 		answers = bytesOf.BigEndian.AppendUint16(answers, kind)
 		answers = bytesOf.BigEndian.AppendUint16(answers, 1) // class IN
-		answers = bytesOf.BigEndian.AppendUint32(answers, 0) // nobody may keep it
+		answers = bytesOf.BigEndian.AppendUint32(answers, 0) // TTL 0: resolvers must not cache it
 		answers = bytesOf.BigEndian.AppendUint16(answers, uint16(len(raw)))
 		answers = append(answers, raw...)
 		count++

@@ -21,7 +21,7 @@ var restarts = flag.Int("restarts", 20, "how many random moments")
 
 var restartSeed = flag.Uint64("restart-seed", 1, "seed of the random moments")
 
-// stranger is a candidate that nobody knows.
+// stranger is a candidate that no Sentinel knows.
 const stranger = "00000000000000000000000000000000000000ff"
 
 // A Sentinel is killed at a random moment of a failover and started again: it
@@ -76,7 +76,7 @@ func TestRestartAtAnyMoment(t *testing.T) {
 	require.Greater(t, voted, *restarts/5)
 }
 
-// acknowledged is what somebody has heard of a Sentinel's durable state.
+// acknowledged is the durable state that a Sentinel has reported to a client.
 type acknowledged struct {
 	Vote                      string // run id of the last vote; "" if none was heard
 	VoteEpoch                 uint64

@@ -323,8 +323,8 @@ var leaderEpoch = regexp.MustCompile(`^(sentinel leader-epoch \S+ )\d+`)
 
 var ownID = regexp.MustCompile(`(?m)^sentinel myid (\w{40})$`)
 
-// waitListening waits until the program listens and has saved its id, then
-// ends it with SIGTERM; false if it ended by itself.
+// waitListening waits until the program listens and has saved its ID, then ends it with SIGTERM. It
+// returns false if the program exited first.
 func waitListening(cmd *exec.Cmd, path, socket string, ended chan error) bool {
 	deadline := time.NewTimer(30 * time.Second)
 	defer deadline.Stop()

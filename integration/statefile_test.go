@@ -123,8 +123,8 @@ func restartOnState(t *testing.T, s *testbed.Sentinel, main, id string, replica 
 	require.Equal(t, main, readText(t, s.Conf))
 }
 
-// What the main file says can be taken back at run time for good: an option that
-// is unset there, a master that is removed. It can be monitored again.
+// The main file can be overridden permanently at run time: an option can be unset, and a master
+// removed. The master can be monitored again.
 //
 // Rule: R-23.
 func TestStateFileTakesBack(t *testing.T) {
@@ -200,9 +200,8 @@ func portOf(r *testbed.Redis) string {
 	return port
 }
 
-// A file that is a bind mount, as containers have it, cannot be replaced. It is
-// written in place, be it the main file or the state file, and a restart finds
-// it whole. The original fails for good.
+// A bind-mounted file, as in containers, cannot be replaced. The main file or the state file is
+// written in place instead, and a restart finds it complete. Redis Sentinel's rewrites always fail.
 //
 // Rule: R-5, R-14 (#5226), R-23.
 func TestBindMountedFile(t *testing.T) {

@@ -67,8 +67,8 @@ func TestTheSwitchDoesNotWaitForAStraggler(t *testing.T) {
 	}
 }
 
-// The leader of such a failover is killed right after the switch: the replica
-// that was not told yet is re-pointed all the same.
+// The leader of such a failover is killed right after the switch. The replica that it had not yet
+// reconfigured is still repointed.
 //
 // Rule: E-56, E-59.
 func TestTheLeaderDiesWithAStragglerLeft(t *testing.T) {

@@ -114,9 +114,9 @@ func (l *load) lost(t *testing.T, master *testbed.Redis) (acked, lost int) {
 	return l.written(), len(slices.DeleteFunc(missing, l.isExempt))
 }
 
-// Masters that are moved while eight writers write: a coordinated failover loses no
-// acknowledged write, with an original among the voters too, and keeps writers waiting
-// for milliseconds. Beside it the plain one, of the original and of ours.
+// Masters are switched while eight clients write. A coordinated failover loses no acknowledged write,
+// even with a Redis Sentinel among the voters, and delays writers by milliseconds. The plain failovers
+// of Redis Sentinel and gosentinel run for comparison.
 //
 //	go test -C integration -run TestSwitchoversUnderWrites -v -args -switchovers 50
 //

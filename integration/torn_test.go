@@ -83,9 +83,9 @@ func move(t *testing.T, r, to *testbed.Redis) {
 	fixture.Until(t, 20*time.Second, func() error { return r.Follows(to.Addr()) })
 }
 
-// looks waits until r has been asked for INFO n times more. Whoever moves r
-// ends its clients, us too: such a try counts as one of ours, which at worst
-// waits for one look more.
+// looks waits until r has received INFO n more times. A Sentinel that reconfigures r kills its
+// clients, including this test's. Such a failed attempt counts as one of the test's own queries, so at
+// worst it waits for one more poll.
 func looks(t *testing.T, r *testbed.Redis, n int) {
 	t.Helper()
 	asked := func() (calls int, err error) {

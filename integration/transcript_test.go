@@ -13,10 +13,9 @@ import (
 	"gosentinel/internal/testkit/testbed"
 )
 
-// A whole failover, and the return of the old master, as a subscriber hears
-// it: one original and one of ours, each with three identical instances of its
-// own. Names, payloads and order are the same, once addresses are replaced by
-// the parts that the instances play.
+// A whole failover and the return of the old master, as a subscriber sees them, from one Redis
+// Sentinel and one gosentinel, each with three identical servers of its own. Event names, payloads and
+// order are equal once addresses are replaced by the servers' roles.
 //
 // Rule: B-901, B-903, R-13, R-15, R-17.
 func TestFailoverTranscripts(t *testing.T) {

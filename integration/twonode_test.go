@@ -68,7 +68,7 @@ func newTwoNodes(t *testing.T, lines []string, names, shown bool) *twoNodes {
 	n := &twoNodes{events: &testbed.Events{}}
 	for i := range n.redis {
 		o := testbed.RedisOptions{Host: hosts[i], Bind: ips[i], Port: 6379, Pass: "TestPass", Wrapper: wrapper,
-			// All of 127.0.0.0/8 is one host; on two hosts nobody needs this line.
+			// All of 127.0.0.0/8 is one host. Separate hosts do not need this line.
 			Lines: []string{"bind-source-addr " + ips[i]}}
 		if names {
 			o.Lines = append(o.Lines, "replica-announce-ip "+hosts[i])

@@ -19,7 +19,7 @@ type vector struct{ words, raw, want string }
 
 const closes = "<close>"
 
-// nobody watched.
+// freshVectors are for a Sentinel that monitors no master.
 var freshVectors = []vector{
 	{raw: "PING\r\n", want: "+PONG\r\n"},
 	{raw: "*1\r\n$4\r\nPING\r\nPING\r\n*2\r\n$4\r\nPING\r\n$1\r\nx\r\n", want: "+PONG\r\n+PONG\r\n$1\r\nx\r\n"},

@@ -100,8 +100,7 @@ func program(t *testing.T) string {
 	return filepath.Join(root, "usr/bin/gosentinel")
 }
 
-// alone runs a script of testdata as root, with mounts and a network that nobody
-// else has, and that end with it.
+// alone runs a testdata script as root, in private mount and network namespaces that end with it.
 func alone(t *testing.T, script string, args ...string) string {
 	t.Helper()
 	needs(t, "unshare", "ip")

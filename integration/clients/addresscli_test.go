@@ -89,7 +89,7 @@ func (c *cli) both(one, other string) (int, error) {
 	return strconv.Atoi(first)
 }
 
-// watched adds one to a number that nobody else has changed meanwhile.
+// watched increments a number unless another client has changed it meanwhile.
 func (c *cli) watched(key string) (int, error) {
 	was, err := c.ask("WATCH"+key, "GET"+key)
 	if err != nil {

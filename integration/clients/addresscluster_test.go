@@ -12,9 +12,10 @@ import (
 	"gosentinel/internal/testkit/tier"
 )
 
-// The libraries again, as for one server, each at an address before the same Redis Cluster. All masters are moved by hand, and the
-// slot that an application works with moves to another node: no library reports an error or makes a new connection, and nothing is
-// lost or executed twice. Then a master dies, and all go on at the same address by themselves.
+// The same client libraries, each through a proxy in front of one Redis Cluster. All masters are
+// switched manually, and the application's slot moves to another node: no library reports an error or
+// reconnects, and nothing is lost or executed twice. Then a master dies, and all libraries recover
+// automatically at the same address.
 //
 // Rule: P-42, P-46, P-71, P-72, P-73, P-74.
 func TestApplicationsBeforeACluster(t *testing.T) {

@@ -17,11 +17,11 @@ const (
 	atOnce   = 16                                   // requests of a pipeline
 )
 
-// errAgain says that a transaction has to begin anew.
+// errAgain says that a transaction must be retried.
 var errAgain = errors.New("nothing was executed")
 
-// turn does a job once more, and gives its result. last is that of the turn before. The
-// one who listens says by itself what it hears.
+// turn runs a job once more and returns its result. last is the previous result. A subscriber reports
+// the messages that it receives separately.
 type turn[Client any] func(c Client, last int) (int, error)
 
 // repeat does all jobs until the context ends, with a client for each.
@@ -215,7 +215,7 @@ func rueidisJobs(w atWork) {
 	})
 }
 
-// watched adds one to a number that nobody else has changed meanwhile.
+// watched increments a number unless another client has changed it meanwhile.
 func watched(ctx context.Context, c rueidis.Client, key string) (n int, err error) {
 	err = c.Dedicated(func(c rueidis.DedicatedClient) error {
 		if err := c.Do(ctx, c.B().Watch().Key(key).Build()).Error(); err != nil {

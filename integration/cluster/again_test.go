@@ -10,10 +10,10 @@ import (
 	"gosentinel/internal/testkit/testbed"
 )
 
-// Redis 7.0 keeps the votes of a node's last election for two node timeouts, and takes them for
-// those of the next: the node becomes a master that nobody follows. So a shard that goes back and
-// forth loses what that one acknowledges, and when a master dies that a shard was just handed back
-// to, the cluster is down for good. Not with Sentinels.
+// Redis 7.0 keeps the votes of a node's last election for two node timeouts and counts them in the
+// next, so the node becomes a master that no other node follows. A shard that fails over and back then
+// loses what that node acknowledges. If a master dies right after a failback, the cluster stays down
+// permanently. Sentinels prevent both.
 //
 // Rule: CL-35, CL-40.
 func TestShardsGoBackAndForth(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 // hand brings all of it back.
 //
 // Rule: CL-92.
-func TestClusterAloneIsDownForGood(t *testing.T) {
+func TestClusterAloneStaysDown(t *testing.T) {
 	t.Parallel()
 	bed, c := start(t, testbed.RedisClusterOptions{Apart: true})
 	require.NoError(t, c.Create(bed))

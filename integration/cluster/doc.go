@@ -1,4 +1,4 @@
-// Package cluster tests what becomes of real Redis Clusters when their hosts die,
-// hang and return: alone, and with Sentinels of ours that watch them. Each node is
-// written to all the while, and what was acknowledged is looked for afterwards.
+// Package cluster tests real Redis Clusters whose hosts die, hang and return, with and without
+// gosentinel. Clients write to every node throughout, and the tests then look for each acknowledged
+// write.
 package cluster

@@ -18,7 +18,7 @@ import (
 var (
 	// written is a line that the page has in sentinel.conf.
 	written = regexp.MustCompile(`(?m)^ {4}(#gosentinel .*)$`)
-	// typed is one that somebody is to type at a Sentinel.
+	// typed matches a command that the reader is to send to a Sentinel.
 	typed = regexp.MustCompile(`(?m)^ {4}((?:redis-cli -p 26379|gosentinel) .*)$`)
 	// aclRule is the command that creates the Sentinels' user on the nodes.
 	aclRule = regexp.MustCompile(`(?m)^ {4}ACL SETUSER .*$`)

@@ -13,17 +13,17 @@ import (
 	"gosentinel/internal/testkit/tier"
 )
 
-// three are Sentinels of ours, one on each host.
+// three is one gosentinel for each host.
 var three = []testbed.Kind{testbed.Ours, testbed.Ours, testbed.Ours}
 
 // inFlight is how many acknowledged writes a master that dies may take with it: one for
 // each writer, and on a busy machine some that its replica had not read.
 const inFlight = 20
 
-// The walk that a cluster does not survive alone, with Sentinels on its hosts: they were there
-// before the cluster, find it when redis-cli has made it, and bring it back when the host dies
-// that has most masters by then. Applications go on by themselves: one that knows the cluster, and
-// one that knows one address.
+// The sequence of faults that a cluster does not survive alone, with Sentinels on its hosts. They
+// start before the cluster, discover it once redis-cli has created it, and restore it when the host
+// with most masters dies. Two applications recover automatically: a cluster client, and one that uses
+// the proxy.
 //
 // Rule: CL-1, CL-3, CL-31, CL-33, CL-35, CL-37, CL-92, P-70.
 func TestClusterIsRescued(t *testing.T) {
@@ -76,7 +76,7 @@ func application(t *testing.T, c *testbed.RedisCluster) func(value string) {
 	for _, n := range c.Nodes {
 		addrs = append(addrs, n.Addr())
 	}
-	// By itself it looks for new masters once a minute.
+	// By default, the client looks for new masters once a minute.
 	client := redis.NewClusterClient(&redis.ClusterOptions{Addrs: addrs, ClusterStateReloadInterval: time.Second})
 	t.Cleanup(func() { client.Close() })
 	begun := false
@@ -101,8 +101,8 @@ func application(t *testing.T, c *testbed.RedisCluster) func(value string) {
 	return step
 }
 
-// ordered checks that nobody has been told what a node of a cluster refuses, or what is not a
-// Sentinel's to say.
+// ordered checks that no node has received a command that cluster nodes refuse, or that a Sentinel
+// must not send.
 //
 // Rule: CL-21, I-55.
 func ordered(t *testing.T, c *testbed.RedisCluster) {

@@ -106,7 +106,7 @@ type Host struct {
 	tunnel atomic.Pointer[os.File] // to the router, or nil
 }
 
-// nowhere is the hardware address of nobody.
+// nowhere is a hardware address that no interface has.
 const nowhere = "02:00:00:00:00:ff"
 
 // New makes a bridge with that many hosts.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/sentinel/status"
 )
 
@@ -66,7 +67,7 @@ func sharded() ([]*status.Detail, []status.ClusterOverview) {
 	c := status.ClusterOverview{Name: "drx", State: "up", Failover: "rescue", Up: 3, Needed: 2, Covered: 16384, Nodes: 6, NodesUp: 6, Hosts: []status.ClusterHost{
 		{Host: "10.0.0.51", Replicas: 2, Sentinels: 1, IfLost: "nothing", Means: "the host has no master"},
 		{Host: "10.0.0.52", Masters: 1, Replicas: 1, Sentinels: 1, IfLost: "self", Means: "the cluster would elect a replica for each master on the host"},
-		{Host: "10.0.0.53", Masters: 2, Sentinels: 1, IfLost: "nobody", Means: "1 of 3 Sentinels would be left, 2 needed: start the Sentinel at 10.0.0.52:26379"},
+		{Host: "10.0.0.53", Masters: 2, Sentinels: 1, IfLost: string(cluster.LossNobody), Means: "1 of 3 Sentinels would be left, 2 needed: start the Sentinel at 10.0.0.52:26379"},
 	}}
 	var shards []*status.Detail
 	for k := range 3 {

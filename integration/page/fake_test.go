@@ -23,7 +23,7 @@ type api struct {
 	problems status.Problems // those of the Sentinel itself
 	events   []any           // newest first
 	sent     map[string]status.Overview
-	down     bool              // nobody is answered
+	down     bool              // the fake responds to no request
 	denied   map[string]string // errors by the end of a path: who asks is not permitted
 	started  time.Time
 }

@@ -26,10 +26,10 @@ type clusterCut struct {
 	lines       []string // of each redis.conf
 	// behind is what happens in the part that is cut off, right after the cut; nil if nothing does.
 	behind func(w *clusterWorld) error
-	// command is what a person types on the other side, who does not know whether the
-	// part that is cut off serves; nil if nobody does anything.
+	// command is what an operator runs on the other side, without knowing whether the isolated part
+	// still serves. It is nil if no operator acts.
 	command func(w *clusterWorld) error
-	// settings are lines of Sentinels of ours, one on each host; nil if there are none.
+	// settings are the lines of the gosentinels, one on each host, or nil if there are none.
 	settings []string
 }
 
@@ -40,7 +40,8 @@ var (
 	twoSites  = [][]int{{0, 1}, {0, 1}, {1, 0}}
 )
 
-// clusterCuts are those of docs/spec/redis/cluster-facts.md, each with nobody to help, with a person, and with Sentinels.
+// clusterCuts returns the partitions of docs/spec/redis/cluster-facts.md, each unattended, with an
+// operator, and with Sentinels.
 func clusterCuts() (all []clusterCut) {
 	add := func(cut clusterCut, typed string, command func(*clusterWorld) error, settings ...string) {
 		person, ours := cut, cut
@@ -76,7 +77,7 @@ func clusterCuts() (all []clusterCut) {
 	add(clusterCut{name: "that site, min-replicas-to-write 1", layout: twoSites, off: 1, nodeTimeout: time.Second,
 		lines: []string{"min-replicas-to-write 1", "min-replicas-max-lag 2"}}, "TAKEOVER", takeOver, always)
 	add(clusterCut{name: "host with one master", layout: testbed.ThreeHosts, off: 1, nodeTimeout: 5 * time.Second}, "FORCE", force, "cluster-failover fast")
-	add(clusterCut{name: "host with one master that starts anew", layout: testbed.ThreeHosts, off: 1, nodeTimeout: 5 * time.Second, behind: restart}, "FORCE", force)
+	add(clusterCut{name: "host with one master that restarts", layout: testbed.ThreeHosts, off: 1, nodeTimeout: 5 * time.Second, behind: restart}, "FORCE", force)
 	return all
 }
 
@@ -89,13 +90,13 @@ type clusterWorld struct {
 	nodeTimeout time.Duration
 }
 
-// clusterWarmUp is how long Sentinels that have just met elect nobody (E-18).
+// clusterWarmUp is how long Sentinels that have just started hold no election (E-18).
 const clusterWarmUp = 7 * time.Second
 
 // clusterOutcome is a row of the table.
 type clusterOutcome struct {
 	name     string
-	served   []time.Duration // by shard: until the side that is left took writes, for good; -1: not while it was cut
+	served   []time.Duration // by shard: time until the remaining side accepted writes for the rest of the run; -1 if not during the partition
 	stopped  time.Duration   // until the side that was cut off took its last write
 	twice    time.Duration   // for how long both took writes of one shard
 	lost, of [2]int          // of the side that was cut off, and of the other

@@ -1,14 +1,12 @@
-// Package partition cuts real networks: hosts that are network namespaces on
-// one bridge, with a real redis-server and a Sentinel each, ours, originals or
-// both, all on the same schedule of cuts. Clients write from both sides of a
-// cut, and what was acknowledged to them is looked for afterwards: the table
-// says how long nobody could write, which acknowledged writes are gone and how
-// many masters there were at the worst moment.
+// Package partition partitions real networks. Its hosts are network namespaces on one bridge, each
+// with a real redis-server and a Sentinel: gosentinel, Redis Sentinel or a mix, all under the same
+// schedule. Clients write from both sides of a partition. The resulting table shows how long no client
+// could write, which acknowledged writes were lost, and the highest number of simultaneous masters.
 //
 // `make gate` runs a short part of the schedules; with `-args -all`, `go test` runs all
 // and prints the table, which `make partitions` does.
 //
-// The test program runs itself again in namespaces of its own, as root or, where
-// the kernel lets everybody make some, as anybody. So its names meet nobody
-// else's, and the kernel removes everything however the program ends.
+// The test program re-executes itself in its own namespaces, as root or, where the kernel allows it,
+// as an unprivileged user. Its names therefore collide with no others, and the kernel removes
+// everything however the program ends.
 package partition

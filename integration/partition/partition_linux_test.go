@@ -143,10 +143,10 @@ func table(rows []outcome) string {
 	return s.String()
 }
 
-// The short part: a master that is cut off with a Sentinel on its side, without
-// and with min-replicas, a master that nobody hears, and a leader that is cut
-// off at work; originals beside us in the first. When all is healed, all agree,
-// and what was lost is what asynchronous replication loses and no more.
+// The short subset: a master isolated with one Sentinel, without and with min-replicas; a master whose
+// outgoing packets are dropped; and a leader isolated during its failover. The first also runs with
+// Redis Sentinel. After the network heals, all Sentinels agree, and no more is lost than asynchronous
+// replication allows.
 //
 // Rule: L-1, L-8, B-432, B-733, W-12, E-57.
 func TestPartitions(t *testing.T) {
@@ -164,7 +164,7 @@ func TestPartitions(t *testing.T) {
 		{"master cut off with a Sentinel", 0, true},
 		{"master cut off with a Sentinel", 1, false},
 		{"master cut off with a Sentinel", 2, false},
-		{"master heard by nobody", 0, false},
+		{"master cannot send", 0, false},
 		{"leader cut off at +selected-slave", 0, false},
 	} {
 		t.Run(fmt.Sprintf("%s, %s, min-replicas %v", tc.schedule, mixes[tc.mix].name, tc.minReplicas), func(t *testing.T) {

@@ -30,10 +30,10 @@ func schedules() []schedule {
 	out := []schedule{
 		{"master cut off", false, func(w *world, _ time.Time) (string, error) { return w.during(cutFor, w.isolate(w.a)) }},
 		{"master cut off with a Sentinel", true, func(w *world, _ time.Time) (string, error) { return w.during(cutFor, w.isolate(w.a)) }},
-		{"master heard by nobody", true, func(w *world, _ time.Time) (string, error) {
+		{"master cannot send", true, func(w *world, _ time.Time) (string, error) {
 			return w.during(cutFor, w.net.Cut([]*netns.Host{w.a}, w.net.Rest(w.a)))
 		}},
-		{"master hears nobody", true, func(w *world, _ time.Time) (string, error) {
+		{"master cannot receive", true, func(w *world, _ time.Time) (string, error) {
 			return w.during(cutFor, w.net.Cut(w.net.Rest(w.a), []*netns.Host{w.a}))
 		}},
 		{"master and one replica's host apart", true, func(w *world, _ time.Time) (string, error) {
@@ -105,8 +105,8 @@ func healedAt(event string) func(*world, time.Time) (string, error) {
 // letter is how the table calls a host.
 func (w *world) letter(h *netns.Host) string { return string("abcsp"[slices.Index(w.net.Hosts, h)]) }
 
-// reached is the last step of the failover that a Sentinel told in the moment
-// of the cut; a few milliseconds later it may have told more, to nobody.
+// reached returns the last failover step that a Sentinel had published when the partition began. It
+// may have published more a few milliseconds later, which no subscriber received.
 func (w *world) reached(begin, cut time.Time, node string) string {
 	last := ""
 	for _, e := range w.cluster.Events.Since(begin) {

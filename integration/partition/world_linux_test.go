@@ -13,9 +13,9 @@ import (
 // masterName is the name of the one master.
 const masterName = "mm"
 
-// downAfter and failoverTimeout are those of every Sentinel. The second is
-// short beside the default of 180 s: an original waits twice as long after an
-// attempt that came to nothing, and that time is measured here too.
+// downAfter and failoverTimeout apply to every Sentinel. The second is far below the default of 180 s,
+// because Redis Sentinel waits twice that long after a failed attempt, and the test measures that wait
+// too.
 const (
 	downAfter       = time.Second
 	failoverTimeout = 6 * time.Second
@@ -156,7 +156,7 @@ var errNoEvent = errors.New("no such event")
 func (w *world) await(begin time.Time, name string, patience time.Duration) (testbed.Event, error) {
 	deadline := time.NewTimer(patience)
 	defer deadline.Stop()
-	tick := time.NewTicker(200 * time.Microsecond) // a failover of ours takes a few milliseconds
+	tick := time.NewTicker(200 * time.Microsecond) // a gosentinel failover takes a few milliseconds
 	defer tick.Stop()
 	for {
 		if found := w.cluster.Events.Named(begin, "", name); len(found) > 0 {

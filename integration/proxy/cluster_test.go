@@ -78,8 +78,8 @@ func busyCluster(t *testing.T, d *door) (g *crowd, counters map[string]*member, 
 	return g, counters, setter
 }
 
-// hears is listens, but that a message may be missing: nodes that take each other for silent make their links anew, and what one
-// publishes meanwhile does not reach the other.
+// hears is like listens, but tolerates a missing message. Nodes that consider each other unresponsive
+// reopen their links, and lose what is published meanwhile.
 func hears(m *member) error {
 	m.exact = false
 	return listens(m)
@@ -96,8 +96,8 @@ func checkCounters(t *testing.T, d *door, counters map[string]*member, setter *m
 	require.LessOrEqual(t, counters["watched"].aborted, 12, "one for each time that its slot has moved, or was about to")
 }
 
-// All masters of a cluster are moved by hand, one after the other, while clients do whatever they
-// can do with one server: nobody sees an error or a closed connection, and nothing is lost or executed twice.
+// All masters of a cluster are switched manually, one after the other, while clients run every kind of
+// command. No client sees an error or a closed connection, and nothing is lost or executed twice.
 //
 // Rule: P-70, P-71, P-72, P-73, P-74, CL-87.
 func TestClusterFailoverWithoutAnError(t *testing.T) {
@@ -171,7 +171,8 @@ func TestClusterSwitchoverDuringSlowCommands(t *testing.T) {
 	checkCounters(t, d, counters, setter)
 }
 
-// The slots of all keys that clients work with are moved to another node and back, as redis-cli does it: nobody sees an error.
+// The slots of all keys in use are moved to another node and back, as redis-cli does it. No client
+// sees an error.
 //
 // Rule: P-71, P-72.
 func TestSlotsMoveWithoutAnError(t *testing.T) {

@@ -61,6 +61,6 @@ func TestHoldByHand(t *testing.T) {
 	text(t, watcher, "SET", "key", "3")
 	v, err = watcher.Do("EXEC")
 	require.NoError(t, err)
-	require.Empty(t, v.Elems, "nobody knows what happened to the key meanwhile")
+	require.Empty(t, v.Elems, "the key may have changed meanwhile")
 	fixture.Until(t, patience, func() error { return has(r, "2") })
 }

@@ -28,11 +28,10 @@ func (ws writers) goOn(t *testing.T, more int) {
 	require.NoError(t, ws.AwaitProgress(more, patience))
 }
 
-// A master that dies, or hangs, while clients write: each loses its connection once at
-// most, with the one write that was on its way, and nobody is refused. Who had asked for
-// nothing notices nothing, and who reads then is answered. What had reached the replicas
-// is kept, and so is all that was acknowledged since: none of it went to the old master,
-// which comes back on its old address, and takes itself for the master at first.
+// A master dies or hangs while clients write. Each loses its connection at most once, with the one
+// write that was in flight, and none is refused. Idle clients notice nothing, and reads are served.
+// Writes that had reached the replicas are kept, as are all that were acknowledged later: none went to
+// the old master, which returns at its old address and at first considers itself the master.
 //
 // Rule: P-12, P-14, P-44, P-46, P-51, P-54.
 func TestCrashThroughTheProxy(t *testing.T) {

@@ -25,7 +25,7 @@ type crowd struct {
 	exact   atomic.Bool // nothing that was acknowledged may be lost from now on
 	over    atomic.Bool
 	busy    sync.WaitGroup // those that end when it is over …
-	waiting sync.WaitGroup // … and those that wait for somebody else's doing
+	waiting sync.WaitGroup // … and those that wait for another client
 	once    sync.Once
 }
 
@@ -123,7 +123,7 @@ func (m *member) got(n int64) error {
 	return nil
 }
 
-// counted takes the next result of INCR on a key that nobody else writes to.
+// counted checks the next result of INCR on a key that no other client writes to.
 func (m *member) counted(n int64) error {
 	if n > m.last+1 {
 		return fmt.Errorf("%d follows %d: something was executed twice", n, m.last)
@@ -178,7 +178,7 @@ func compares(m *member) error {
 	return err
 }
 
-// watches adds one to a key if nobody else has written to it, and nobody does.
+// watches increments a watched key that no other client writes to.
 func watches(key string) func(*member) error {
 	return func(m *member) error {
 		if _, err := m.Do("WATCH", key); err != nil {

@@ -28,9 +28,9 @@ func childOf(s *testbed.Sentinel) int {
 	return pid
 }
 
-// A Sentinel keeps an address, by lines that an original has left as they were: clients
-// write there. If its process is killed another one takes over, and nobody who connects
-// meanwhile is refused. If the Sentinel is killed the process ends.
+// A Sentinel runs a proxy from lines that Redis Sentinel has left unchanged, and clients write through
+// it. If the proxy process is killed, a new one takes over, and no client that connects meanwhile is
+// refused. If the Sentinel is killed, the proxy exits.
 //
 // Rule: P-1, P-2, P-3.
 func TestAddressOfASentinel(t *testing.T) {
@@ -78,7 +78,7 @@ func TestAddressOfASentinel(t *testing.T) {
 		if err := connects(d); !errors.Is(err, syscall.ECONNREFUSED) {
 			return fmt.Errorf("the address is still there: %v", err)
 		}
-		// A process that has ended and that nobody has asked for yet has no arguments.
+		// A process that has exited but has not been reaped has no arguments.
 		if args, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", second)); len(args) > 0 {
 			return fmt.Errorf("process %d is still there", second)
 		}
@@ -86,7 +86,7 @@ func TestAddressOfASentinel(t *testing.T) {
 	})
 }
 
-// connects reports by nil that somebody listens.
+// connects returns nil if the address accepts a connection.
 func connects(d *door) error {
 	c, err := testbed.DialTimeout(d.addr, "", 10*time.Second)
 	if err == nil {

@@ -14,8 +14,8 @@ import (
 	"gosentinel/internal/wire/reply"
 )
 
-// A proxy that is told to end lets nobody else in, closes who is owed nothing, and gives
-// the others their answers as long as `drain` lasts. Then it ends well.
+// A terminating proxy accepts no new client, closes those without pending replies, and sends the
+// others their replies for as long as `drain` lasts. Then it exits successfully.
 //
 // Rule: P-7.
 func TestTerminationDrains(t *testing.T) {
@@ -63,7 +63,7 @@ func TestTerminationDrains(t *testing.T) {
 func blocks(r *testbed.Redis) error {
 	v, err := r.Do("INFO", "clients")
 	if err == nil && reply.InfoFields(v.Str)["blocked_clients"] != "1" {
-		err = errors.New("nobody is blocked")
+		err = errors.New("no client is blocked")
 	}
 	return err
 }

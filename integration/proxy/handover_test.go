@@ -63,9 +63,8 @@ func keepsItsNumber(m *member) error {
 	return err
 }
 
-// 200 clients that do all kinds of things, while the process is replaced ten times: nobody sees
-// an error or a closed connection, nothing is lost or executed twice, and each is to the master
-// who he was.
+// 200 clients run all kinds of commands while the process is replaced ten times. None sees an error or
+// a closed connection, nothing is lost or executed twice, and each keeps its identity on the master.
 //
 // Rule: P-112.
 func TestReplacedUnderLoad(t *testing.T) {
@@ -122,7 +121,7 @@ func TestReplacedUnderLoad(t *testing.T) {
 	}
 }
 
-// A new process that cannot take over ends, and says why. Nobody notices anything.
+// A new process that cannot take over exits with the reason. No client is affected.
 //
 // Rule: P-56, P-112.
 func TestSuccessorThatCannot(t *testing.T) {
@@ -200,7 +199,7 @@ func handHalf(t *testing.T) *half {
 	return h
 }
 
-// answered expects that the one who stays gets what he is owed.
+// answered expects that the remaining client gets its pending reply.
 func (h *half) answered(t *testing.T) {
 	t.Helper()
 	v, err := h.stays.Receive()
@@ -218,7 +217,7 @@ func TestSuccessorThatIsKilled(t *testing.T) {
 	h.next.Kill()
 	_, err := h.goes.Receive()
 	require.ErrorIs(t, err, io.EOF)
-	fixture.Until(t, patience, func() error { // he may have come to the one that is killed
+	fixture.Until(t, patience, func() error { // the client may have connected to the killed process
 		c, err := h.dial()
 		if err == nil {
 			defer c.Close()
@@ -231,8 +230,8 @@ func TestSuccessorThatIsKilled(t *testing.T) {
 	require.Equal(t, "1", text(t, h.stays, "GET", "key"))
 }
 
-// A new process that hangs keeps whom it has. Who was on his way to it is served by the former one
-// again, and stays there when the other goes on.
+// A new process that hangs keeps the clients that it has. A client that was being transferred is
+// served by the old process again, and stays there when the new one resumes.
 //
 // Rule: P-112.
 func TestSuccessorThatHangs(t *testing.T) {
@@ -314,9 +313,9 @@ func TestReadOnlyAddressIsHandedOver(t *testing.T) {
 	require.Equal(t, []string{"message", "news", "1"}, testbed.Texts(v))
 }
 
-// As a service whose socket the service manager keeps: who is started by hand, without that
-// socket, takes over; the service is started anew, since its process has ended, and takes all
-// back. That is how a service is upgraded.
+// The service manager owns the socket. A process that is started manually, without that socket, takes
+// over. The service is then restarted, because its process has exited, and takes everything back. That
+// is how a service is upgraded.
 //
 // Rule: P-5, P-112.
 func TestServiceIsUpgraded(t *testing.T) {

@@ -12,10 +12,9 @@ import (
 	"gosentinel/internal/testkit/testbed"
 )
 
-// A master that is moved by hand, first in the way of the original, then coordinated:
-// whatever clients do meanwhile, nobody sees an error or a closed connection, and
-// nothing is executed twice. An open transaction moves to the new master, unless it watches keys.
-// COORDINATED loses nothing that was acknowledged.
+// A master is switched manually, first as Redis Sentinel does it, then coordinated. Whatever clients
+// do meanwhile, none sees an error or a closed connection, and nothing is executed twice. An open
+// transaction moves to the new master unless it watches keys. COORDINATED loses no acknowledged write.
 //
 // Rule: P-43, P-44, P-50, P-53, P-55, G-10.
 func TestPlannedSwitchWithoutAnError(t *testing.T) {
@@ -44,7 +43,8 @@ func TestPlannedSwitchWithoutAnError(t *testing.T) {
 		m.exact = false
 		err := listens(m)
 		if err == nil && exact && m.last != last+1 {
-			// What is published while he is subscribed at the new master is missed (P-44), once.
+			// The client may miss messages once, while its subscription moves to the new master
+			// (P-44).
 			if gaps++; gaps > 1 || m.last <= last {
 				err = fmt.Errorf("%d follows %d", m.last, last)
 			}

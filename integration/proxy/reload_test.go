@@ -16,8 +16,7 @@ import (
 	"gosentinel/internal/testkit/testbed"
 )
 
-// SIGHUP opens and closes addresses, and disturbs nobody. Settings that are wrong change
-// nothing.
+// SIGHUP opens and closes listeners and disturbs no client. Invalid settings change nothing.
 //
 // Rule: P-6, P-8.
 func TestReload(t *testing.T) {

@@ -47,11 +47,11 @@ func TestTLS(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "$5\r\nvalue\r\n", string(answer))
 
-	text(t, plain, "CONFIG", "SET", "port", "0") // it is reached all the same: by TLS
+	text(t, plain, "CONFIG", "SET", "port", "0") // it is still reachable over TLS
 	require.Equal(t, "value", text(t, plain, "GET", "key"))
-	nobody, err := tls.DialWithDialer(&net.Dialer{Timeout: patience}, "tcp", "127.0.0.1:"+port, &tls.Config{InsecureSkipVerify: true})
+	anonymous, err := tls.DialWithDialer(&net.Dialer{Timeout: patience}, "tcp", "127.0.0.1:"+port, &tls.Config{InsecureSkipVerify: true})
 	if err == nil { // with TLS 1.3 the refusal comes behind the handshake
-		_, err = nobody.Read(answer)
+		_, err = anonymous.Read(answer)
 	}
 	require.Error(t, err, "it has no certificate")
 	require.NotErrorIs(t, err, os.ErrDeadlineExceeded)

@@ -71,12 +71,12 @@ func TestNothingIsThereYet(t *testing.T) {
 	require.Equal(t, "value and more", v.Str)
 	v, err = r.Do("EXISTS", "given-up")
 	require.NoError(t, err)
-	require.Zero(t, v.Int, "nobody waits for that any more")
+	require.Zero(t, v.Int, "the expired request is not executed")
 }
 
-// Who has waited for long enough is told that nothing was executed, in the words on which
-// drivers try again: LOADING where nobody knows a master, READONLY where one is known and
-// no Sentinel promises anything. Reads need no promise. The connection stays.
+// A request that has waited too long gets an error that says it was not executed, with a prefix that
+// client libraries retry: LOADING if no master is known, and READONLY if one is known but no Sentinel
+// grants a lease. Reads need no lease. The connection stays open.
 //
 // Rule: P-36, P-39, P-54.
 func TestRefusedWhenTheHoldIsOver(t *testing.T) {

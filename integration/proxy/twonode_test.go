@@ -25,7 +25,7 @@ func TestTwoNodesAndOneSentinel(t *testing.T) {
 	var servers [2]*testbed.Redis
 	for k := range servers {
 		ip := bed.IP(k + 1)
-		// All of 127.0.0.0/8 is one host; on two hosts nobody needs this line.
+		// All of 127.0.0.0/8 is one host. Separate hosts do not need this line.
 		o := testbed.RedisOptions{Host: ip, Port: 6379, Pass: pass, Lines: []string{"bind-source-addr " + ip}}
 		if k > 0 {
 			o.Master = servers[0]

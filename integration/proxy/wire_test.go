@@ -14,8 +14,8 @@ import (
 	"gosentinel/internal/wire/resp"
 )
 
-// Who asks for something and ends his side, as `nc` does for a health check, gets the
-// answer, and then the end.
+// A client that sends a request and shuts down its side, as `nc` does for a health check, gets the
+// reply and then EOF.
 //
 // Rule: P-42.
 func TestClientsThatEndTheirSide(t *testing.T) {

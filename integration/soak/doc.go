@@ -1,9 +1,7 @@
-// Package soak runs three Sentinels of ours, built with the race detector, over
-// a master and two replicas for as long as asked, while clients load them all:
-// processes are killed, stopped, frozen and restarted at random, and failovers
-// ordered by hand. In the end, and whenever all has settled in between, nothing
-// may have grown, every failover must have come to an end that the Sentinels
-// told of, and all must agree.
+// Package soak runs three gosentinels, built with the race detector, over a master and two replicas
+// under client load, for a configurable time. It kills, stops, freezes and restarts processes at
+// random, and requests manual failovers. At the end, and whenever the group has settled, no resource
+// may have grown, every failover must have a reported outcome, and all Sentinels must agree.
 //
 // A second test does the same to three proxies before them, for half of that time.
 // Their clients write tokens into one journal, whose answers tell which server has

@@ -69,7 +69,7 @@ type journal struct {
 
 	read   int64            // so many entries have been looked at
 	last   string           // of them
-	loose  map[string]int64 // entries that nobody has been told of yet
+	loose  map[string]int64 // entries that no client has had acknowledged yet
 	latest map[string]int64 // the newest token of each connection
 	sums   map[string]int64 // of what was written under WATCH, the newest number
 	seen   struct{ entries, acks, missing int }
@@ -103,8 +103,8 @@ func (j *journal) repeated(x again) {
 // promoted is what a server writes down when it becomes a master.
 const promoted = "MASTER MODE enabled"
 
-// succeed reads from the logs of the servers which of them was the master when. A promotion
-// that no Sentinel has told of came to nothing: the server was made a replica again.
+// succeed reads from the servers' logs which of them was the master when. A promotion that no Sentinel
+// announced was aborted, and the server became a replica again.
 func (j *journal) succeed() error {
 	var all []*reign
 	for _, r := range j.c.Redis {
@@ -280,7 +280,7 @@ func (j *journal) follows(token string, place int64) error {
 	text, sum, watched := strings.Cut(rest, "@")
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil {
-		return fmt.Errorf("place %d holds %q, which nobody should have written", place, token)
+		return fmt.Errorf("place %d holds %q, which no client should have written", place, token)
 	}
 	if n <= j.latest[name] {
 		return fmt.Errorf("place %d: %s was executed behind %d of the same connection", place, token, j.latest[name])

@@ -233,7 +233,7 @@ func (s *street) hang(p *testbed.Process, least time.Duration, more int) {
 	p.Signal(syscall.SIGCONT)
 }
 
-// outage leaves nobody who could promise anything.
+// outage leaves too few Sentinels to grant leases.
 func (s *street) outage() {
 	for _, x := range s.c.Sentinels[1:] {
 		s.lapsed(x)
@@ -246,7 +246,7 @@ func (s *street) outage() {
 	}
 }
 
-// lag has the master die with writes that nobody else has.
+// lag kills the master while it has writes that no replica has.
 func (s *street) lag() {
 	m := s.master()
 	for _, r := range s.c.Others(m) {

@@ -40,7 +40,7 @@ type visitor struct {
 	owed    []string // tokens without an answer
 	heard   int64    // on this connection, from its partner
 	taken   again    // the last element that it has taken
-	partner *visitor // who does what it waits for; nil = it waits for nobody
+	partner *visitor // the visitor whose action it waits for, or nil
 
 	turns, refusals atomic.Int64
 }
@@ -164,8 +164,8 @@ func (v *visitor) call() (*net.TCPConn, error) {
 	return conn.(*net.TCPConn), conn.SetDeadline(time.Now().Add(answerPatience))
 }
 
-// refused takes an error for the first token that is owed an answer: nothing of it may have
-// been done. The others are forgotten with the connection.
+// refused handles an error for the first token with a pending reply, which must not have been
+// executed. The other tokens are dropped with the connection.
 func (v *visitor) refused(err testbed.ReplyError) error {
 	for _, text := range refusals {
 		if strings.HasPrefix(string(err), text) {
@@ -180,8 +180,8 @@ func (v *visitor) refused(err testbed.ReplyError) error {
 	return lie("the error " + string(err))
 }
 
-// token is the next one, with what it says besides. Who has lost a connection does not know
-// when what was sent on it is executed, so that the order of each begins anew.
+// token returns the next token, with more appended. A client that has lost a connection does not know
+// when the commands sent on it are executed, so the order is checked per connection.
 func (v *visitor) token(more string) string {
 	v.sent++
 	t := v.name + "." + strconv.Itoa(v.calls) + ":" + strconv.FormatInt(v.sent, 10) + more
@@ -191,7 +191,7 @@ func (v *visitor) token(more string) string {
 
 func entry(token string) []string { return []string{"EVAL", enter, "0", token} }
 
-// takes compares an answer with the token that is owed one.
+// takes checks a reply against the oldest pending token.
 func (v *visitor) takes(r resp.Value) error {
 	a, err := ackOf(v.owed[0], r)
 	if err == nil {

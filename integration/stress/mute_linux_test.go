@@ -16,8 +16,8 @@ import (
 	"gosentinel/internal/wire/reply"
 )
 
-// A thousand instances that accept connections and never say a word cost no
-// more than a thousand at whose address nobody listens.
+// A thousand servers that accept connections and never reply cost no more than a thousand that refuse
+// connections.
 //
 // Rule: W-26, R-24.
 func TestMuteInstances(t *testing.T) {
@@ -26,7 +26,7 @@ func TestMuteInstances(t *testing.T) {
 	period := time.Duration(short(8, 60)) * time.Second
 	mayOpen(t, 4*instances+1000)
 	bed := fixture.BedOf(t, fixture.Programs)
-	port, nobody := bed.Port(), bed.Port()
+	port, closedPort := bed.Port(), bed.Port()
 	var mute, dead []string
 	for i := range instances {
 		addr := loopback(i, port)
@@ -34,7 +34,7 @@ func TestMuteInstances(t *testing.T) {
 		require.NoError(t, err)
 		silence(t, ln)
 		mute = append(mute, monitor(fmt.Sprintf("m%d", i), addr, 1, downAfter)...)
-		dead = append(dead, monitor(fmt.Sprintf("m%d", i), loopback(i, nobody), 1, downAfter)...)
+		dead = append(dead, monitor(fmt.Sprintf("m%d", i), loopback(i, closedPort), 1, downAfter)...)
 	}
 	watch := func(name string, lines []string) *testbed.Sentinel {
 		s, err := bed.Sentinel(name, testbed.SentinelOptions{Lines: lines})

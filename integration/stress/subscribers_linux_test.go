@@ -15,8 +15,7 @@ import (
 	"gosentinel/internal/testkit/tier"
 )
 
-// A tenth of ten thousand subscribers never reads: nobody else gets his
-// +switch-master late.
+// A tenth of ten thousand subscribers never read. The others still get +switch-master on time.
 //
 // Rule: K-5, K-8.3.
 func TestStuckSubscribers(t *testing.T) {

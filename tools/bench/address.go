@@ -27,7 +27,7 @@ const (
 	direct       way = iota // clients know its address
 	viaHAProxy              // HAProxy asks the servers who is a master
 	viaChart                // HAProxy asks the Sentinels too, and closes connections
-	viaDoor                 // HAProxy asks a Sentinel of ours over HTTP
+	viaDoor                 // HAProxy queries a gosentinel over HTTP
 	viaTwemproxy            // twemproxy forwards to a fixed server and has no failover
 	viaOurs                 // redis-sentinel proxy
 	viaAsync                // the proxy with synchronous mode off, where viaOurs has it on

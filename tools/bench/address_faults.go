@@ -17,7 +17,7 @@ const (
 type trial struct {
 	fault
 	end  string // the row of its end; "": that belongs to the fault
-	soon bool   // it ends as soon as there is a new master, whoever has found that yet
+	soon bool   // it ends as soon as there is a new master, whether or not the clients have found it
 }
 
 // trials are all, in the order of a run; the quick one has the first.
@@ -91,7 +91,7 @@ func (b *bench) addressFaults(bed *testbed.Bed) error {
 	return nil
 }
 
-// try is one trial. Nobody but the Sentinels changes the role of an instance.
+// try runs one trial. Only the Sentinels change a server's role.
 func (b *bench) try(c *testbed.Cluster, doors []*door, t trial) error {
 	if err := c.Settle(healPatience); err != nil {
 		return err

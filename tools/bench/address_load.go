@@ -164,9 +164,9 @@ func (d *door) cpu() time.Duration {
 	return cpuTime(d.PID())
 }
 
-// idleAt measures what clients cost that have asked once. No other way is open meanwhile,
-// and what stands between is started anew: memory that it had for busy clients would serve
-// idle ones.
+// idleAt measures the cost of clients that have sent one request. No other endpoint is open meanwhile,
+// and the proxy is restarted first, because idle clients would otherwise reuse memory that it
+// allocated for busy ones.
 func (b *bench) idleAt(d *door, doors []*door, master *testbed.Redis, number int) (err error) {
 	for _, o := range doors {
 		if o.Process != nil {

@@ -63,7 +63,7 @@ func addressMeasures(o options) (all []*wayMeasure) {
 	return all
 }
 
-// addWay puts samples to a measure of a way. An unknown id is a mistake of ours.
+// addWay adds samples to a measure of a way. An unknown id is a programming error.
 func (r *report) addWay(id string, w way, samples ...float64) {
 	for _, m := range r.address {
 		if m.id == id {

@@ -10,7 +10,8 @@ import (
 const (
 	// writersEach is how many clients write through each way.
 	writersEach = 4
-	// writePace is between two writes of one client, retryPace before it connects anew.
+	// writePace is the pause between one client's writes, and retryPace the pause before it
+	// reconnects.
 	writePace, retryPace = 2 * time.Millisecond, 50 * time.Millisecond
 	// writePatience is how long a client waits for a connection, and for an answer.
 	writePatience = 5 * time.Second

@@ -17,7 +17,7 @@ type subject struct {
 	run    func(b *bench) error
 }
 
-// subjects are all parts that a run has by itself, in its order.
+// subjects returns the parts of a default run, in order.
 func subjects() []subject {
 	return []subject{
 		{"failover", (*bench).expectFailovers, (*bench).failovers},
@@ -133,15 +133,15 @@ func (b *bench) close(bed *testbed.Bed) error {
 
 // closeAll ends all processes. The run cannot go on after it.
 func (b *bench) closeAll() {
-	b.mu.Lock() // for good: no bed is opened any more
+	b.mu.Lock() // never unlocked, so that no further bed is opened
 	for bed := range b.beds {
 		bed.Close()
 	}
 }
 
-// warmUp is how long Sentinels run before a failover of theirs is measured.
-// Those of ours that start without known peers elect nobody for three publish
-// periods of 2 s (E-18); what is measured is a cluster that has run for long.
+// warmUp is how long Sentinels run before a failover is measured. A gosentinel that starts without
+// known peers holds no election for three publish periods of 2 s (E-18), and the benchmark is about a
+// long-running group.
 const warmUp = 7 * time.Second
 
 func pause(d time.Duration) { <-time.After(d) }

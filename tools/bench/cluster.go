@@ -15,7 +15,7 @@ const clusterName = "cluster"
 // helper is who acts when a Redis Cluster has lost a master.
 type helper int
 
-// The helpers. The last ones are Sentinels of ours, by their level.
+// The helpers. The last ones are gosentinels, by their level.
 const (
 	alone helper = iota
 	rescue
@@ -26,7 +26,7 @@ func (h helper) String() string {
 	return [...]string{"cluster alone", "rescue", "crash"}[h]
 }
 
-// hasSentinels reports whether Sentinels of ours watch the cluster.
+// hasSentinels reports whether gosentinels monitor the cluster.
 func (h helper) hasSentinels() bool { return h >= rescue }
 
 // wantsHelper reports whether a helper is measured with these options.
@@ -51,8 +51,8 @@ type ruin struct {
 	names  []string // of the shards, for Sentinels
 }
 
-// neverAfter is when a cluster that nobody helps is given up: its own elections are over by
-// then.
+// neverAfter is when the benchmark stops waiting for an unattended cluster, whose own elections are
+// over by then.
 func neverAfter(nodeTimeout time.Duration) time.Duration { return 5*nodeTimeout/2 + 5*time.Second }
 
 func (b *bench) expectCluster() time.Duration {

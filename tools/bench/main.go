@@ -27,7 +27,7 @@ type options struct {
 
 	runs    int           // failovers of each kind
 	harder  int           // failovers on a busy host, of each kind
-	kills   int           // failovers of ours after kill -9, under 3 Sentinels
+	kills   int           // gosentinel failovers after kill -9, with 3 Sentinels
 	rounds  int           // of queries, of starts
 	masters []int         // sizes of the fleets
 	die     int           // masters of a fleet that die together

@@ -56,7 +56,7 @@ func version(program string) string {
 	return "(none)"
 }
 
-// add puts samples to a measure. An unknown id is a mistake of ours.
+// add adds samples to a measure. An unknown id is a programming error.
 func (r *report) add(id string, kind testbed.Kind, samples ...float64) {
 	m := r.byID[id]
 	m.sides[kind].samples = append(m.sides[kind].samples, samples...)

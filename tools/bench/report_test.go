@@ -57,7 +57,7 @@ func TestGapsAreTold(t *testing.T) {
 	r := sample(defaults())
 	require.NoError(t, r.gaps())
 	r.byID["start.pong"].sides[testbed.Ours].samples = nil
-	require.EqualError(t, r.gaps(), "start.pong has no figure of ours")
+	require.EqualError(t, r.gaps(), "start.pong has no figure of "+testbed.Ours.String())
 	r.rows = []string{"failover"}
 	require.NoError(t, r.gaps(), "it was not asked for")
 	r.rows = subjectNames()

@@ -26,7 +26,7 @@ var clusterDefects = []defect{
 	{name: "epochs are not raised after a rescue", transcript: "cluster-unheard-epoch.txt", shows: `0-5460 10.0.0.1:6381 .* [1-9]\d+ lost`, edits: []edit{
 		{"sentinel/cluster_order.go", "	if !x.waits() || ", "	if x.waits() || !x.waits() || "},
 	}},
-	{name: "a node that knows of nobody above it is made to rise alone", transcript: "cluster-equal-epoch.txt", shows: `-failover-abort-`, edits: []edit{
+	{name: "a node that knows of no higher node is made to rise alone", transcript: "cluster-equal-epoch.txt", shows: `-failover-abort-`, edits: []edit{
 		{"sentinel/cluster_order.go", "if rc.member(r.addr).state.CurrentEpoch <= epoch {", "if false {"},
 	}},
 	{name: "a second node takes over beside one whose epoch is too low", transcript: "cluster-unproven-owner.txt", shows: `BROKEN .* I-52: .*`, edits: []edit{
@@ -53,7 +53,7 @@ var clusterDefects = []defect{
 	{name: "a slow node that has more is passed over", test: "TestSelectionWaitsForNodeWithMoreData", edits: []edit{
 		{"sentinel/failover_select.go", "m.awaitsNodeAheadOf(chosen.replica)", "false"},
 	}},
-	{name: "a shard waits for one that nobody can save", transcript: "cluster-shard-gone.txt", shows: `5461-10922 nobody`, edits: []edit{
+	{name: "a shard waits for one that cannot be rescued", transcript: "cluster-shard-gone.txt", shows: `5461-10922 nobody`, edits: []edit{
 		{"internal/rules/cluster/decide.go", "s.Lost && s.Promising && due(s)", "s.Lost && due(s)"},
 	}},
 	{name: "the rest of a rescue is left to the cluster", rule: "I-54", first: inClusters, edits: []edit{

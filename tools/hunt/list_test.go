@@ -87,7 +87,7 @@ var defects = []defect{
 		{"sentinel/failover_cluster.go", "if m.infoAt != never {", "if m.isNode() {"},
 		{"sentinel/failover_cluster.go", "if r.infoAt != never && !r.isNode() {", "if false {"},
 	}},
-	{name: "somebody else's node is a candidate", test: "TestReject", edits: []edit{
+	{name: "a node of another cluster is a candidate", test: "TestReject", edits: []edit{
 		{"replication/rank.go", "case c.Node:", "case false:"},
 	}},
 	{name: "an INFO that was refused is asked for a period later", transcript: "busy-old-master.txt", shows: `\+27\.\d+s \+convert-to-slave`, edits: []edit{
@@ -144,7 +144,7 @@ var defects = []defect{
 	{name: "bind without limit", transcript: "endless-candidate.txt", shows: `BROKEN .* I-12: .*|no \+switch-master within 8s`, edits: []edit{
 		{"quorum/ballot.go", "return min(b.heardAt+s.Lock, b.since+s.Timing.Limit()+s.Extension)", "return b.heardAt + s.Lock"},
 	}},
-	{name: "an original binds anew in each epoch", transcript: "original-robs.txt", shows: `s3 \S+ \+vote-for-leader <s1> 9`, edits: []edit{
+	{name: "a Redis Sentinel binds again in each epoch", transcript: "original-robs.txt", shows: `s3 \S+ \+vote-for-leader <s1> 9`, edits: []edit{
 		{"quorum/ballot.go", "if !same {", "if same || !same {"},
 	}},
 	{name: "force while others are silent", transcript: "manual-refused.txt", shows: `forced in epoch 1 with 1 of 3 votes`, edits: []edit{
@@ -211,7 +211,7 @@ var defects = []defect{
 	{name: "a master that has recovered is failed over", transcript: "hang-short.txt", shows: `BROKEN .* E-34: .*`, edits: []edit{
 		{"sentinel/failover.go", "if c.recovered(m) {", "if false {"},
 	}},
-	{name: "nobody waits for who has tried in vain", transcript: "no-replica.txt", shows: `(?m)^([4-9]|\d\d+) elected`, edits: []edit{
+	{name: "no Sentinel waits for a candidate that has failed", transcript: "no-replica.txt", shows: `(?m)^([4-9]|\d\d+) elected`, edits: []edit{
 		{"quorum/schedule.go", "HoldNoReplica, c.VoteOpen,", "HoldNoReplica, false,"},
 	}},
 	{name: "show early", rule: "I-10", edits: []edit{
@@ -236,7 +236,7 @@ var defects = []defect{
 	{name: "a peer with a refuted identity stops counting as a voter", transcript: "hello-forged.txt", shows: `BROKEN .* I-13: .*`, edits: []edit{
 		{"sentinel/peer_identity.go", "return p.link.proof != proofRefuted || p.vouched", "return p.link.proof != proofRefuted"},
 	}},
-	{name: "whoever was moved counts as left behind", transcript: "fix-slave-config.txt", shows: `s1 \+3\d\.\d+s \+fix-slave-config`, edits: []edit{
+	{name: "any replica that was moved counts as left behind", transcript: "fix-slave-config.txt", shows: `s1 \+3\d\.\d+s \+fix-slave-config`, edits: []edit{
 		{"sentinel/failover_stray.go", "if r.joinedAt != never && !r.restartedWithOtherSource() {\n\t\treturn false", "if r.joinedAt != never && !r.restartedWithOtherSource() {\n\t\treturn true"},
 	}},
 	{name: "a replica is torn between two masters", transcript: "replica-moved.txt", shows: `s1 \+93\.\d+s \+fix-slave-config`, edits: []edit{
@@ -245,7 +245,7 @@ var defects = []defect{
 	{name: "a replica is promoted though the master only has another name", transcript: "master-is-replica.txt", shows: `\+selected-slave`, edits: []edit{
 		{"internal/rules/bestcopy/decide.go", "if upstream != None {", "if false {"},
 	}},
-	{name: "whoever the master follows takes its place", transcript: "master-is-replica.txt", shows: `s\d \+1[45]\S+ \+elected-leader.*\ns\d \S+ \+switch-master`, edits: []edit{
+	{name: "any server that the master follows takes its place", transcript: "master-is-replica.txt", shows: `s\d \+1[45]\S+ \+elected-leader.*\ns\d \S+ \+switch-master`, edits: []edit{
 		{"internal/rules/bestcopy/adopt.go", "case in.Role != replication.Master, in.RunID == master.Info.RunID:", "case false:"},
 	}},
 	{name: "a restored file names a replica until down-after", transcript: "restored-file.txt", shows: `> \[10\.0\.0\.1 6379\]`, edits: []edit{
@@ -265,7 +265,7 @@ var defects = []defect{
 	{name: "a refused SLAVEOF is repeated after a vote", test: "TestNoSlaveOfAloneAfterAVote", edits: []edit{
 		{"sentinel/failover_order.go", "i.replica != nil && c.choosable(m, i.replica):", "false:"},
 	}},
-	{name: "nobody is re-pointed", rule: "I-11", edits: []edit{
+	{name: "no replica is repointed", rule: "I-11", edits: []edit{
 		{"sentinel/failover_repoint.go", "c.sendFollow(m, r, event.SlaveReconfSent)", ""},
 		{"sentinel/info.go", "if c.now.Mono < c.fixTime(m, r) ||", "if true ||"},
 	}},
@@ -378,7 +378,7 @@ var defects = []defect{
 	{name: "originals count whatever ours promise", test: "TestMixedGroupNeedsALeaseFromEveryGosentinel", edits: []edit{
 		{"internal/proxy/guard/observe.go", "case !s.isRedisSentinel() && !g.hasLease(s):", "case false:"},
 	}},
-	{name: "an unfinished vote ends leases for good", rule: "I-44", proxies: true, edits: []edit{
+	{name: "an unfinished vote ends leases permanently", rule: "I-44", proxies: true, edits: []edit{
 		{"sentinel/elect_schedule.go", "case c.unconfirmed(m):", "case false:"},
 	}},
 	{name: "a replica that discarded its data is promoted", ci: true, transcript: "evidence-diskless.txt", shows: `\+switch-master m1 10.0.0.1 6379 10.0.0.2`, edits: []edit{
