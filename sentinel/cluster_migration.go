@@ -120,8 +120,8 @@ func (c *Core) findMigrations(rc *redisCluster, add addFinding) {
 		return
 	}
 	count, fix := plural.Count(rc.openSlots(), "slot"), rc.finishCommand()
-	if c.now.Mono-rc.openChangedAt > staleAfter {
-		add(diagnose.CodeSlotsLost, first, "%s in migration for more than %s", count, plural.Count(int(staleAfter/time.Minute), "minute")).Advise("To finish the migration, run %s", fix)
+	if c.now.Mono-rc.openChangedAt > diagnose.StaleAfter {
+		add(diagnose.CodeSlotsLost, first, "%s in migration for more than %s", count, plural.Count(int(diagnose.StaleAfter/time.Minute), "minute")).Advise("To finish the migration, run %s", fix)
 		return
 	}
 	add(diagnose.CodeSlotsMoving, first, "%s in migration, starting at slot %d", count, slices.Min(open)).Advise("Wait for it before you restart a node or, if its tool has stopped, run %s", fix)

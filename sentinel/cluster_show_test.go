@@ -16,6 +16,7 @@ import (
 	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/status"
 )
 
@@ -268,7 +269,7 @@ func TestSlotsInTrouble(t *testing.T) {
 	require.Empty(t, texts())
 	r.c.noteOpenSlots(rc, &rc.shards[0].instance, []cluster.Migration{{Slot: 0, Peer: rc.shards[1].shard.owner}})
 	require.Empty(t, texts(), "it is being moved")
-	r.now.Mono += staleAfter + time.Minute
+	r.now.Mono += diagnose.StaleAfter + time.Minute
 	r.c.now = r.now
 	rc.view.Covered, rc.view.Disputed = cluster.Slots-5, []int{7}
 	found := texts()

@@ -9,6 +9,7 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/deadlines"
+	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/disk"
 	"gosentinel/sentinel/internal/hello"
 	"gosentinel/sentinel/internal/names"
@@ -64,9 +65,9 @@ type Core struct {
 	phases uint64 // that were drawn
 
 	access      Access
-	accessKnown bool        // an Access input has arrived
-	certificate Certificate // zero without TLS
-	lacksAcks   bool        // the system has no evidence for unreachable-after
+	accessKnown bool                 // an Access input has arrived
+	certificate diagnose.Certificate // zero without TLS
+	lacksAcks   bool                 // the system has no evidence for unreachable-after
 
 	proxies []ProxyService
 
@@ -221,7 +222,7 @@ func (c *Core) Step(now Stamp, in Input) []Effect {
 	case Access:
 		c.access, c.accessKnown = in, true
 	case Certificate:
-		c.certificate = in
+		c.certificate = diagnose.Certificate(in)
 		c.shareChangedStatus()
 	case StateUnwritable:
 		c.changeAdvisory()

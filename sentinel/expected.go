@@ -2,20 +2,15 @@ package sentinel
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/base/plural"
-	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/internal/rules/roster"
 	"gosentinel/internal/wire/resp"
-	"gosentinel/internal/wire/syntax"
 	"gosentinel/quorum"
 	"gosentinel/replication"
-	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/peermsg"
 )
 
@@ -182,52 +177,4 @@ func (m *master) replicasInSync() (n int) {
 		}
 	}
 	return n
-}
-
-// findUnexpectedCounts reports what keeps the counts from working. A dead member has a finding of its own.
-func (c *Core) findUnexpectedCounts(m *master, add addFinding) {
-	for _, r := range m.replicas {
-		if r.mayBeFormerMaster() && r.reportedOnThisConnection() {
-			add(diagnose.CodeMemberCount, &r.instance, "%s may be a former master or an unrelated server, so it is left alone and accepts writes", r.name).
-				Advise("If it belongs to this group, run `REPLICAOF %s %d` on it, which discards its data. "+
-					"Otherwise run %s", syntax.RedisWord(m.addr.Shown(c.announceHostnames)), m.addr.Port, advice.Gosentinel("forget", "replica", m.name, r.name))
-		}
-	}
-	o := &m.options
-	if (o.ExpectedSentinels == 0 && o.ExpectedReplicas == 0) || c.discovering(m) {
-		return
-	}
-	if m.wantsSync() {
-		add(diagnose.CodeMemberCount, &m.instance, "expected-sentinels and expected-replicas have no effect in synchronous mode").Advise("Remove them")
-		return
-	}
-	var causes, steps []string
-	note := func(cause, step string) { causes, steps = append(causes, cause), append(steps, step) }
-	if o.ExpectedSentinels > 0 {
-		c.checkSentinelCount(m, note)
-	}
-	if known := len(m.addresses()); m.infoAt != never && known < o.ExpectedReplicas {
-		note("expected-replicas is "+itoa(o.ExpectedReplicas)+", but the master has "+plural.Count(known, "known replica"), "Start the other replicas, or lower expected-replicas")
-	}
-	if causes != nil {
-		add(diagnose.CodeMemberCount, &m.instance, "%s", strings.Join(causes, "; ")).Advise("%s", strings.Join(steps, advice.Separator))
-	}
-}
-
-func (c *Core) checkSentinelCount(m *master, note func(cause, step string)) {
-	setting := "expected-sentinels is " + itoa(m.options.ExpectedSentinels)
-	switch {
-	case c.usable(m) > m.options.ExpectedSentinels:
-		note(setting+", but "+itoa(c.usable(m))+" Sentinels are running", "Stop the replaced Sentinels, or raise expected-sentinels")
-	case m.knownVoters() < m.options.ExpectedSentinels:
-		note(setting+", but this Sentinel knows only "+itoa(m.knownVoters())+". Failovers and writes through a proxy need a majority of the expected ones",
-			"Start the other Sentinels, or lower expected-sentinels")
-	}
-	if slices.ContainsFunc(m.peers, func(p *peer) bool { return !p.sdown && p.roster.isDenied }) {
-		note("no Sentinel is forgotten, because a peer denies SENTINEL SENTINELS", "Give the peers' user +sentinel|sentinels")
-	}
-	if slices.ContainsFunc(m.peers, func(p *peer) bool { return p.proven() && p.link.kindOn != 0 && !p.link.isGosentinel }) {
-		note("Redis Sentinel forgets nothing, and keeps counting replaced members",
-			"Replace it with gosentinel. Until then, run `SENTINEL RESET "+syntax.RedisWord(syntax.LiteralPattern(m.name))+"` on it after each replacement of a member")
-	}
 }

@@ -10,6 +10,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel/internal/connerr"
+	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/status"
 )
 
@@ -175,7 +176,7 @@ func TestOpenPortFollowsTheDefaultUser(t *testing.T) {
 // Rule: O-130.
 func TestSuggestedCommandsQuoteNames(t *testing.T) {
 	r := newRig(t, around(watched("a;$b", "10.0.0.1", 6379, 2), 1, 1))
-	r.wait(staleAfter + time.Minute)
+	r.wait(diagnose.StaleAfter + time.Minute)
 	d, _ := r.c.Detail("a;$b")
 	findings := strings.Join(d.Findings, "\n")
 	require.Contains(t, findings, "gosentinel forget sentinel --all 10.0.0.3:26379")

@@ -31,8 +31,6 @@ func (m *master) rejectsWrites() bool {
 	return !slices.ContainsFunc(m.replicas, func(r *replica) bool { return !r.sdown && r.info.LinkUp && r.infoAt >= m.infoAt })
 }
 
-const tooFewGoodReplicas = "the master has too few good replicas for min-replicas-to-write and rejects writes"
-
 // hasRejectedWrites covers a master that has good replicas, but too few. It may be one INFO period out of date.
 func (m *master) hasRejectedWrites() bool {
 	return m.info.MinReplicas && m.process.rejections.AreCurrent

@@ -29,7 +29,7 @@ func (c *Core) syncImpairment(m *master) string {
 	case s == nil:
 	case s.State != status.SyncActive:
 		return "synchronous mode is " + s.Summary()
-	case c.allProxiesRefuse(m):
+	case m.fleet.AllRefuse(c.now.Mono):
 		return "a proxy refuses all commands: " + s.Refusal
 	}
 	return ""
@@ -130,7 +130,7 @@ func (c *Core) findSync(m *master, add addFinding) {
 		add(diagnose.CodeSyncBlocked, &m.instance, "%s", s.Reason)
 	case s.State == status.SyncBlocked:
 		add(diagnose.CodeSyncBlocked, &m.instance, "proxies accept no writes, because synchronous mode is %s", s.Summary())
-	case c.allProxiesRefuse(m):
+	case m.fleet.AllRefuse(c.now.Mono):
 		add(diagnose.CodeSyncBlocked, &m.instance, "a proxy refuses all commands: %s", s.Refusal)
 	case s.State == status.SyncActivating:
 		add(diagnose.CodeSyncActivating, &m.instance, "proxies hold commands, because synchronous mode is %s", s.Summary())

@@ -17,6 +17,17 @@ func (c *Core) advised(m *master) advice.Group {
 	return g
 }
 
+// renewalGroup returns the group whose tools renew this Sentinel's certificate.
+func (c *Core) renewalGroup() advice.Group {
+	// init and the chart give each group its own Sentinels.
+	isOneCluster := len(c.clusters) == 1 && len(c.masters) > 0 && len(c.masters) == len(c.clusters[0].shards)
+	if (len(c.masters) != 1 && !isOneCluster) || !c.expectsSupervisors(c.masters[0]) {
+		return advice.Group{Deployment: advice.SelfManaged}
+	}
+	m := c.masters[0]
+	return advice.Group{Name: m.familyName(), Deployment: c.supervisedDeployment(m)}
+}
+
 // supervisedDeployment tells init from a set-up, such as the Compose file, that only uses its supervisor.
 func (c *Core) supervisedDeployment(m *master) advice.Deployment {
 	deployment := advice.SupervisedAt(m.addr.Shown(c.announceHostnames))

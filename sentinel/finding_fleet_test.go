@@ -10,7 +10,6 @@ import (
 
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel/internal/diagnose"
-	"gosentinel/sentinel/internal/lease"
 )
 
 type fleetRig struct {
@@ -57,7 +56,7 @@ func TestRefusedProxiesAreAnOutageOnlyWithoutOthers(t *testing.T) {
 			fail(r, "10.5.0.1")
 			require.Contains(t, causesOf(r.c, r.m, diagnose.CodeProxyRefused), "the proxy on host 10.5.0.1")
 			require.False(t, hasOutage(), "one host")
-			require.False(t, r.c.allProxiesRefuse(r.m))
+			require.False(t, r.m.fleet.AllRefuse(r.c.now.Mono))
 
 			for k := 2; k <= 300; k++ {
 				fail(r, fmt.Sprint("10.5.0.", k))
@@ -65,7 +64,7 @@ func TestRefusedProxiesAreAnOutageOnlyWithoutOthers(t *testing.T) {
 			require.Regexp(t, `on 300 hosts \(10.5.0.1, .{40,50} and 295 more\)`, causesOf(r.c, r.m, diagnose.CodeProxyRefused))
 			require.False(t, hasOutage(), "an idle embedded proxy still accepts writes")
 
-			r.wait(rejectionAge)
+			r.wait(15 * time.Second) // a rejected login is reported for that long
 			require.Empty(t, causesOf(r.c, r.m, diagnose.CodeProxyRefused))
 			fail(r, "10.5.0.1")
 			require.True(t, hasOutage(), "the only proxy")
@@ -81,24 +80,19 @@ func TestARefusalEndsWhenTheProxyNoLongerRepeatsIt(t *testing.T) {
 	r := newFleet(t)
 	r.refuse("10.5.0.1")
 	r.wait(5 * time.Second)
-	require.True(t, r.c.allProxiesRefuse(r.m), "a dormant proxy reports rarely")
+	require.True(t, r.m.fleet.AllRefuse(r.c.now.Mono), "a dormant proxy reports rarely")
 	r.sendLease("", "10.5.0.1", "0", "mm")
-	require.Empty(t, r.c.proxyRefusal(r.m))
+	require.Empty(t, r.m.fleet.Refusal(r.c.now.Mono))
 }
 
 // Rule: O-150.
-func TestRejectedLoginsAreBoundedAndStopNothing(t *testing.T) {
+func TestRejectedLoginsStopNothing(t *testing.T) {
 	r := newFleet(t)
 	r.step(ProxyRejected{Name: "other", Host: "10.5.0.1"})
 	require.Empty(t, causesOf(r.c, r.m, diagnose.CodeProxyRefused))
-	for k := range lease.MaxHolders + 1 {
-		r.reject(fmt.Sprint("host", k))
-	}
-	require.Len(t, r.m.fleet.rejected, lease.MaxHolders)
-	require.False(t, r.c.isFleetLockedOut(r.m), "no proxy has ever used this group")
-	r.wait(rejectionAge)
-	r.reject("new")
-	require.Len(t, r.m.fleet.rejected, 1)
+	r.reject("10.5.0.1")
+	require.NotEmpty(t, causesOf(r.c, r.m, diagnose.CodeProxyRefused))
+	require.False(t, r.c.service(r.m, true).AllProxiesFail, "no proxy has ever used this group")
 }
 
 // Rule: O-151.

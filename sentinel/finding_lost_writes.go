@@ -1,11 +1,9 @@
 package sentinel
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
-	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/internal/rules/lostwrites"
 	"gosentinel/internal/wire/resp"
@@ -18,9 +16,6 @@ import (
 // This file reports a promotion or a restart that may have lost more than the usual replication lag.
 //
 // Rule: D-8, D-17.
-
-// linkAgeMargin covers the error in the age of a replication link, which servers report in seconds.
-const linkAgeMargin = 2 * time.Second
 
 // promotionRisk is what a promotion of a server would lose.
 type promotionRisk struct {
@@ -63,14 +58,15 @@ func (m *master) noteOutdatedReplicas(d *decision, publishPeriod time.Duration) 
 			continue
 		}
 		m.forgetRisk(r.addr)
-		switch missed := r.missedBeforeFailure(); {
-		case !isMissing:
-		case isOutdated(&d.replicas()[k], d.Limits):
-			m.noteRisk(r.addr, "the master was missing, and this server was not known to have its data")
-		case r.info.LinkDown > 0 && missed > linkAgeMargin:
-			m.noteRisk(r.addr, fmt.Sprintf("its replication link had failed about %d s before the master", missed/time.Second))
-		case m.shard == nil && missed > publishPeriod+linkAgeMargin: // outside a cluster, even an idle master passes hellos on
-			m.noteRisk(r.addr, fmt.Sprintf("it had received nothing for about %d s before the master failed", missed/time.Second))
+		if !isMissing {
+			continue
+		}
+		survivor := diagnose.Survivor{
+			IsOutdated: isOutdated(&d.replicas()[k], d.Limits), IsLinkDown: r.info.LinkDown > 0,
+			Missed: r.missedBeforeFailure(), IsInCluster: m.shard != nil, HelloPeriod: publishPeriod,
+		}
+		if risk := survivor.Risk(); risk != "" {
+			m.noteRisk(r.addr, risk)
 		}
 	}
 }
@@ -99,7 +95,7 @@ func (c *Core) noteReplacement(m *master, addr replication.Addr) {
 		missed = r.missedBeforeFailure()
 	}
 	served := m.lastResponse()
-	m.lostWrites.switched = replacedMaster{divergedAt: served - missed, servedUntil: served, wasUnreachable: m.odown && missed <= linkAgeMargin}
+	m.lostWrites.switched = replacedMaster{divergedAt: served - missed, servedUntil: served, wasUnreachable: m.odown && missed <= diagnose.LinkAgeMargin}
 }
 
 // recordRisk reports what was known against the server at addr, which is becoming the master.
@@ -108,7 +104,7 @@ func (c *Core) recordRisk(m *master, addr replication.Addr) {
 	if k < 0 {
 		return
 	}
-	c.recordLostWrites(m, m.addr, addr, "promotion", m.copies.risks[k].text)
+	c.recordLostWrites(m, diagnose.WriteLoss{Former: m.addr, Successor: addr, Evidence: m.copies.risks[k].text})
 	m.forgetRisk(addr)
 }
 
@@ -169,25 +165,14 @@ func (c *Core) reportTakeover(m *master) {
 		return
 	}
 	w.isReported = true
-	event := "promotion"
-	if w.takeover.IsSameServer {
-		event = "restart"
-	}
-	c.recordLostWrites(m, w.formerServer, m.addr, event, evidence)
+	c.recordLostWrites(m, diagnose.WriteLoss{Former: w.formerServer, Successor: m.addr, IsRestart: w.takeover.IsSameServer, Evidence: evidence})
 }
 
-func (c *Core) recordLostWrites(m *master, former, successor replication.Addr, event, evidence string) {
+func (c *Core) recordLostWrites(m *master, loss diagnose.WriteLoss) {
+	loss.ShowsHostNames = c.announceHostnames
+	loss.HasJournal = m.hasSupervisedServer() && m.shard == nil // a cluster has no journal
 	// It must replace a record from a peer whose clock is ahead.
-	r := lostwrites.Record{At: max(c.now.Wall, m.lostWrites.record.At+1)}
-	r.Text = fmt.Sprintf("the %s of %s may have lost writes: %s", event, c.replicaName(successor), evidence)
-	switch {
-	case former.Same(successor):
-	case m.hasSupervisedServer() && m.shard == nil: // a cluster has no journal
-		r.Text += ". The journal on " + former.Shown(c.announceHostnames) + " has the former master's writes, unless it is turned off"
-	default:
-		r.CopyFrom = c.replicaName(former)
-	}
-	c.keepLostWrites(m, r)
+	c.keepLostWrites(m, loss.Record(max(c.now.Wall, m.lostWrites.record.At+1)))
 	for _, p := range m.peers {
 		c.shareLostWrites(p)
 	}
@@ -246,20 +231,4 @@ func (c *Core) savedLostWrites(m *master) string {
 		return ""
 	}
 	return m.lostWrites.record.String()
-}
-
-func (c *Core) findLostWrites(m *master, add addFinding) {
-	record := m.lostWrites.record
-	if !record.IsShown(c.now.Wall) {
-		return
-	}
-	// The advice ends when that server has started, because its full sync follows within seconds.
-	stillHasWrites := slices.ContainsFunc(m.replicas, func(r *replica) bool {
-		return c.replicaName(r.addr) == record.CopyFrom && r.infoAt == never
-	})
-	server, firstStep := c.replicaName(m.addr), ""
-	if stillHasWrites {
-		server, firstStep = record.CopyFrom, "Copy the data files of the former master "+record.CopyFrom+" before it starts, because a full sync replaces them. "
-	}
-	add(diagnose.CodeLostWrites, &m.instance, "%s", record.Text).About(server).Advise("%sWhen you have checked the data, run %s", firstStep, advice.Gosentinel("ack", m.name))
 }

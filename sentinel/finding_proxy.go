@@ -1,13 +1,12 @@
 package sentinel
 
 import (
-	"cmp"
 	"slices"
 
 	"gosentinel/internal/rules/service"
 	"gosentinel/quorum"
 	"gosentinel/replication"
-	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/internal/problems"
 	"gosentinel/sentinel/status"
 )
 
@@ -69,23 +68,6 @@ func (c *Core) cannotServe(m *master) bool {
 	return m.sdown || lacksMajority || isRefusing || c.hasPausedWrites(m) || m.impairment() != nil || c.syncImpairment(m) != ""
 }
 
-// Rule: O-146.
-func (c *Core) findFailingProxies(i *instance, host string, proxies []ProxyService, add addFinding) {
-	for _, p := range proxies {
-		if !c.failsFor(i.of, p) {
-			continue
-		}
-		f := add(diagnose.CodeProxyError, i, "the proxy %s does not serve its clients: %s", p.ID, p.Cause)
-		f.Step = cmp.Or(p.Step, c.advised(i.of).ProxyLog(host))
-		if p.Step == "" && p.IsLocal {
-			f.Step = c.advised(i.of).RestartProxy(host)
-		}
-		if host != "" {
-			f.ProxyHost, f.ProxyPort = host, p.Port
-		}
-	}
-}
-
 func (c *Core) proxyDetails(m *master) (all []status.ProxyDetail) {
 	c.eachHost(m, func(i *instance, host string, s hostStatus) {
 		for _, p := range s.Proxies {
@@ -114,4 +96,22 @@ func (c *Core) allProxiesFail(m *master) bool {
 		}
 	})
 	return !isAnyServing && failing >= quorum.Majority(m.voters())
+}
+
+// ProxyRejected is the input that says that this Sentinel has rejected the password of a client
+// that called itself a standalone proxy. Anybody can cause it, so it only leads to a finding.
+//
+// Rule: O-150.
+type ProxyRejected struct {
+	// Name is that of the master, and Host is where the connection came from.
+	Name string `json:"name"`
+	Host string `json:"host"`
+}
+
+func (ProxyRejected) isInput() {}
+
+func (c *Core) noteProxyRejected(in ProxyRejected) {
+	if m := c.byName[in.Name]; m != nil {
+		m.fleet.NoteRejection(problems.Printable(in.Host), c.now.Mono)
+	}
 }

@@ -40,8 +40,8 @@ func TestFindings(t *testing.T) {
 		{"two-sentinels", func() { m.peers = m.peers[:1] }},
 		{"one-sentinel", func() { m.peers = nil }},
 		{"no-majority", func() { m.peers[0].sdown, m.peers[1].sdown = true, true }},
-		{"stale-peer", func() { peer.sdown, peer.heardAt = true, r.c.now.Mono-staleAfter }},
-		{"stale-replica", func() { replica.sdown, replica.sdownSince = true, r.c.now.Mono-staleAfter }},
+		{"stale-peer", func() { peer.sdown, peer.heardAt = true, r.c.now.Mono-diagnose.StaleAfter }},
+		{"stale-replica", func() { replica.sdown, replica.sdownSince = true, r.c.now.Mono-diagnose.StaleAfter }},
 		{"originals", func() { m.options.MaxLag = 1 }},
 		{"handover", func() {
 			m.role, m.info.MasterHost, m.info.MasterPort = replication.Replica, replica.addr.IP, replica.addr.Port
@@ -142,10 +142,5 @@ func TestPromotableReplicaNeedsAnExternalAddress(t *testing.T) {
 	for k, replica := range m.replicas {
 		replica.infoAt, replica.info.Priority = r.c.now.Mono, 100*k
 	}
-	var unmapped []*instance
-	r.c.findUnmappedServers(m, func(_ diagnose.Code, i *instance, _ string, _ ...any) *diagnose.Finding {
-		unmapped = append(unmapped, i)
-		return &diagnose.Finding{}
-	})
-	require.Equal(t, []*instance{&m.replicas[1].instance}, unmapped)
+	require.Regexp(t, "^replica "+m.replicas[1].name+" has no external address[^\n]*$", causesOf(r.c, m, diagnose.CodeUnmappedReplica))
 }

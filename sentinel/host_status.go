@@ -23,21 +23,19 @@ const (
 	hostStatusLasts = 2*findEvery + findEvery/2
 	// maxHostStatusBytes has room for dozens of failing proxies of one group.
 	maxHostStatusBytes = 16 << 10
-
-	notSavedFormat = "the Sentinel cannot save its state: %s"
 )
 
 // hostStatus is the part of a Sentinel's own state that concerns one group. Except for ServerIPs, it only causes findings.
 type hostStatus struct {
-	NotSaved    string         `json:"not_saved,omitempty"`
-	Certificate Certificate    `json:"certificate,omitzero"` // only if it expires soon
-	Proxies     []ProxyService `json:"proxies,omitempty"`
+	NotSaved    string               `json:"not_saved,omitempty"`
+	Certificate diagnose.Certificate `json:"certificate,omitzero"` // only if it expires soon
+	Proxies     []ProxyService       `json:"proxies,omitempty"`
 
 	ServerIPs map[string]string `json:"server_ips,omitempty"` // by lower-case host name (M-7)
 }
 
 func (h hostStatus) isEmpty() bool {
-	return h.NotSaved == "" && h.Certificate == (Certificate{}) && h.Proxies == nil && h.ServerIPs == nil
+	return h.NotSaved == "" && h.Certificate == (diagnose.Certificate{}) && h.Proxies == nil && h.ServerIPs == nil
 }
 
 func isFailing(p ProxyService) bool { return p.Cause != "" }
@@ -57,7 +55,7 @@ func (StateUnwritable) isInput() {}
 
 func (c *Core) ownStatus(m *master) hostStatus {
 	h := hostStatus{NotSaved: c.diskProblem()}
-	if c.expiresSoon(c.certificate) {
+	if c.certificate.ExpiresSoon(c.now.Wall) {
 		h.Certificate = c.certificate
 	}
 	for _, p := range c.proxies {
@@ -141,28 +139,18 @@ func (c *Core) eachHost(m *master, visit func(i *instance, host string, status h
 	}
 }
 
-// findHostProblems reports the proxies of all hosts, and the peers' own problems. In a cluster, the first shard has the latter.
-func (c *Core) findHostProblems(m *master, add addFinding) {
-	c.eachHost(m, func(i *instance, host string, status hostStatus) {
-		if !c.hasExpired(status.Certificate) { // tls-expiry has the cause and the step
-			c.findFailingProxies(i, host, status.Proxies, add)
-		}
-		if i.kind != kindPeer || !m.leadsFamily() {
-			return // processFindings has this Sentinel's own
-		}
-		if status.NotSaved != "" {
-			add(diagnose.CodeNotSaved, i, notSavedFormat, status.NotSaved)
-		}
-		c.findExpiringCertificate(i, status.Certificate, add)
-	})
-}
-
 // impairedHosts counts the hosts that could not vote, make new connections or serve clients after another has failed.
 func (c *Core) impairedHosts(m *master) (count int) {
 	c.eachHost(m, func(_ *instance, _ string, status hostStatus) {
-		if status.NotSaved != "" || c.hasExpired(status.Certificate) || slices.ContainsFunc(status.Proxies, isFailing) {
+		if status.NotSaved != "" || status.Certificate.HasExpired(c.now.Wall) || slices.ContainsFunc(status.Proxies, isFailing) {
 			count++
 		}
 	})
 	return count
 }
+
+// Certificate is the input that gives the validity of the Sentinel's TLS certificate, in Unix
+// milliseconds. Of a server and a client certificate, it is the one that expires first.
+type Certificate struct{ NotBefore, NotAfter int64 }
+
+func (Certificate) isInput() {}

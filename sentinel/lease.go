@@ -79,7 +79,7 @@ func (c *Core) leaseCommand(in Request) {
 		rows := make([]resp.Value, len(r.Names))
 		for k, name := range r.Names {
 			if m := c.byName[string(name)]; m != nil {
-				c.noteProxyPoll(m, r.Holder)
+				m.fleet.NotePoll(r.Holder, c.now.Mono)
 				rows[k] = c.grantLeaseRow(m, r.Holder, r.Serial, r.Duration)
 			}
 		}

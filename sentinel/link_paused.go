@@ -7,7 +7,6 @@ import (
 
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/diagnose"
-	"gosentinel/sentinel/status"
 )
 
 // CLIENT PAUSE WRITE blocks PUBLISH, and with it every later command on that connection: PING, INFO
@@ -28,9 +27,6 @@ const (
 	// helloSuspension is how long a paused server gets no hello. Not every server reports a pause, so the
 	// next hello is the only test for its end, and each failed test costs a connection.
 	helloSuspension = 10 * time.Second
-	// forgottenPause is how long every PUBLISH must have been blocked for a finding. That takes three
-	// hellos in a row, so two switchovers or backups do not cause it.
-	forgottenPause = 15 * time.Second
 )
 
 // pauseCheck follows one overdue PUBLISH. The zero value is none.
@@ -164,14 +160,5 @@ func (c *Core) isPauseCurrent(l *link) bool {
 func (c *Core) hasPausedWrites(m *master) bool {
 	l := m.link
 	lastBlockedAt := l.hellosResumeAt - helloSuspension
-	return !m.sdown && c.isPauseCurrent(l) && lastBlockedAt-l.pausedSince >= forgottenPause
-}
-
-func (c *Core) findPausedWrites(m *master, add addFinding) {
-	if !c.hasPausedWrites(m) {
-		return
-	}
-	addr := c.replicaName(m.addr)
-	add(diagnose.CodeWritesPaused, &m.instance, "master %s has blocked writes for more than %s, as during CLIENT PAUSE", addr, status.Lasting(forgottenPause)).
-		About(addr).Advise("If the pause is no longer needed, send CLIENT UNPAUSE to that server")
+	return !m.sdown && c.isPauseCurrent(l) && lastBlockedAt-l.pausedSince >= diagnose.ForgottenPause
 }

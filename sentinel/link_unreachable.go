@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"gosentinel/internal/rules/reach"
-	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/status"
 )
 
@@ -233,17 +232,4 @@ func (c *Core) hostEvidence(m *master) (code, text string) {
 			status.Lasting(c.now.Mono-l.reach.Since), status.Lasting(m.unreachableAfter))
 	}
 	return "", ""
-}
-
-func (c *Core) findIneffectiveUnreachableAfter(m *master, add addFinding) {
-	const noEffect = "unreachable-after has no effect, because "
-	switch {
-	case m.unreachableAfter == 0:
-	case c.lacksAcks:
-		add(diagnose.CodeIneffectiveSetting, &m.instance, noEffect+"this system does not report TCP acknowledgements as Linux does")
-	case m.unreachableAfter >= m.downAfter:
-		add(diagnose.CodeIneffectiveSetting, &m.instance, noEffect+"it is not shorter than down-after-milliseconds")
-	case len(m.replicas) > 0 && len(m.replicas) <= m.replicasForWrites():
-		add(diagnose.CodeIneffectiveSetting, &m.instance, noEffect+"a new master would lack a replica for sync-replicas or min-replicas-to-write")
-	}
 }

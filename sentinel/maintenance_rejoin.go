@@ -4,12 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/replication"
-	"gosentinel/sentinel/internal/diagnose"
 )
 
 // A supervised server restarts without a role, and only the Sentinels can give it one. This file
@@ -170,37 +168,4 @@ func (c *Core) maintenanceRefusesVote(m *master, p *peer) bool {
 		return m.copies.wasImporting // the candidate may have restarted and forgotten that
 	}
 	return m.sdown
-}
-
-// findUnassigned reports the servers that maintenance keeps without a role.
-func (c *Core) findUnassigned(m *master, add addFinding) {
-	if !c.inMaintenance(m) {
-		return
-	}
-	end := advice.Gosentinel("maintenance", "off", m.familyName())
-	const repeatImport = "Repeat the import or restore command, or cancel an import with --abort"
-	if m.restartedUnassigned() && c.isHeldByMaintenance(m) {
-		step := "To let the Sentinels select the best copy, run " + end
-		if m.copies.wasImporting {
-			step = repeatImport
-		}
-		obstacle := c.comebackObstacle(m, c.automaticDecision(m))
-		if obstacle == "" {
-			obstacle, step = "the other Sentinels refuse their votes, as they do during an unfinished import", "Run "+advice.Gosentinel("status")+" on another host for their reason"
-		}
-		name := c.replicaName(m.addr)
-		add(diagnose.CodeUnassigned, &m.instance, "master %s has restarted, and gets no role during maintenance: %s", name, obstacle).
-			About(name).Advise("%s", step)
-	}
-	for _, r := range m.replicas {
-		switch {
-		case !c.hasBrokenLink(r), !r.restartedUnassigned(), m.hasDataOf(r):
-		case m.copies.wasImporting:
-			add(diagnose.CodeUnassigned, &r.instance, "replica %s has restarted, and gets no role during maintenance: an import or a restore has not finished", r.name).
-				Advise(repeatImport)
-		default:
-			add(diagnose.CodeUnassigned, &r.instance, "replica %s has restarted, and gets no role during maintenance: the master may have restarted too, and may lack its data", r.name).
-				Advise("Back up that replica if you need its data. To replace it with the master's, run %s", end)
-		}
-	}
 }

@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/rules/health"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/hello"
 	"gosentinel/sentinel/internal/outage"
 	"gosentinel/sentinel/internal/ratelimit"
@@ -52,12 +53,12 @@ type master struct {
 	retry         masterRetry
 	switched      switched
 	failovers     status.FailoverCounts
-	findings      findings
+	findings      findingSchedule
 	sync          syncState
 	openReport    *outage.Report // of an outage or a change under way; nil = none
 	leases        *leases        // those under its name; nil = nobody has asked for any
 	proxiedUntil  time.Duration  // until when it counts as having proxies (P-29); 0 = no proxy is known
-	fleet         proxyFleet
+	fleet         diagnose.Fleet
 	told          ratelimit.Bucket // for configurations that hellos tell
 	answers       ratelimit.Bucket // for answers to hellos of older ones, on channels
 	admitted      ratelimit.Bucket // for Sentinels that hellos make known
@@ -67,8 +68,8 @@ type master struct {
 	applicants    []*guide        // registered servers that are being checked (M-3)
 	maintained    time.Duration   // end of maintenance mode, which suspends automatic failover (G-80); 0 = off
 	switches      []time.Duration // when it was last switched, the oldest first (G-83)
-	turnedAway    []turnedAway    // hellos that cause findings
-	otherClock    hello.Clock     // of a Sentinel that is behind and whose hellos are dropped (G-97)
+	badHellos     diagnose.BadHellos
+	otherClock    hello.Clock // of a Sentinel that is behind and whose hellos are dropped (G-97)
 
 	serverReports
 
@@ -230,7 +231,7 @@ func (w *masterNode) act(c *Core) {
 	// Behind the election: who has begun to stand in this step asks for votes in it (E-15).
 	c.askPeers(m)
 	c.reportAbandoned(m)
-	c.stepFindings(m)
+	c.stepResendsAndFindings(m)
 }
 
 func (w *masterNode) due(c *Core) time.Duration {

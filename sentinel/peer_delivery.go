@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"gosentinel/internal/wire/resp"
-	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/forwarding"
 	"gosentinel/sentinel/internal/refusal"
 )
@@ -204,24 +203,6 @@ func (c *Core) outstanding(m *master, d *delivery) bool {
 		return c.now.Mono < d.Expires
 	}
 	return !c.obsolete(m, d)
-}
-
-// findUnacknowledged reports each peer of m that has not acknowledged a command.
-//
-// Rule: B-442.
-func (c *Core) findUnacknowledged(m *master, add addFinding) {
-	for _, p := range m.peers {
-		var missing []string
-		for _, d := range p.deliveries() {
-			state, reason := c.ackStatus(p, d)
-			if p.counts() && c.outstanding(m, d) && d.IsMissing(state) && state != forwarding.Awaited && len(missing) < reasonsTold {
-				missing = append(missing, d.Text()+" is not acknowledged by "+c.peerReason(p, reason))
-			}
-		}
-		if len(missing) > 0 {
-			add(diagnose.CodeUnacknowledged, &p.instance, "%s", strings.Join(missing, ". "))
-		}
-	}
 }
 
 // putMaintenance replaces the tracked MAINTENANCE command for a master or cluster.

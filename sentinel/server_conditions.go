@@ -12,7 +12,7 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// This file turns the conditions that supervisors send with SENTINEL REGISTER into findings.
+// This file keeps the conditions that supervisors send with SENTINEL REGISTER. They become findings.
 //
 // Rule: M-26.
 
@@ -139,17 +139,6 @@ func (c *Core) currentConditions(m *master) []serverCondition {
 		return strings.Compare(c.replicaName(a.addr), c.replicaName(b.addr))
 	})
 	return slices.DeleteFunc(sorted, func(condition serverCondition) bool { return !c.conditionHolds(m, condition) })
-}
-
-func (c *Core) findConditions(m *master, add addFinding) {
-	for _, condition := range c.currentConditions(m) {
-		i := m.instanceAt(condition.addr)
-		if i == nil {
-			i = &m.instance
-		}
-		address, cause := c.replicaName(condition.addr), status.Finding{Text: condition.text, Step: condition.step}.Cause()
-		add(condition.code, i, "server %s %s", address, cause).About(address).Advise("%s", condition.step)
-	}
 }
 
 // startFailures lists the servers that their supervisors cannot start.

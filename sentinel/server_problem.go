@@ -24,22 +24,9 @@ func (i *instance) resources() *status.ServerResources {
 
 // Rule: M-53.
 func (c *Core) resourceProblems(m *master) (problems []status.ServerProblem) {
-	check := func(i *instance) {
-		r := i.resources()
-		if r == nil {
-			return
-		}
-		if i == m.currentInstance() && r.IsFull() {
-			problems = append(problems, status.ServerProblem{Address: c.replicaName(i.addr), Code: status.ProblemOutOfMemory, Text: "has reached maxmemory and rejects writes with OOM"})
-		}
-		if r.PersistenceError != "" {
-			problems = append(problems, status.ServerProblem{Address: c.replicaName(i.addr), Code: status.ProblemPersistence, Text: "cannot write its " + r.PersistenceError})
-		}
-	}
-	check(&m.instance)
-	for _, r := range m.replicas {
-		check(&r.instance)
-	}
+	m.eachServer(func(i *instance) {
+		problems = append(problems, diagnose.ResourceProblems(c.subject(i), i.resources(), i == m.currentInstance())...)
+	})
 	return problems
 }
 
@@ -97,35 +84,6 @@ func (c *Core) replicationProblems(m *master) (problems []status.ServerProblem) 
 		}
 	}
 	return problems
-}
-
-// problemFindingCode returns the finding of the same name. Lag and an import have none, because they occur in normal operation.
-func problemFindingCode(p status.ServerProblem) (diagnose.Code, bool) {
-	return diagnose.CodeNamed(string(p.Code))
-}
-
-func (c *Core) findServerProblems(m *master, add addFinding) {
-	for _, problem := range c.serverProblems(m) {
-		code, isFinding := problemFindingCode(problem)
-		if !isFinding {
-			continue
-		}
-		about, cause, step := &m.instance, problem.Text, ""
-		if r := m.replicaNamed(problem.Address); r != nil {
-			about = &r.instance
-			if code == diagnose.CodeSyncLoop {
-				cause, step = r.resyncs.Problem(r.infoText, m.infoText, c.advised(m).HowToChange())
-			}
-		}
-		add(code, about, "%s %s", problem.Address, cause).About(problem.Address).Advise("%s", step)
-	}
-	memory := m.currentInstance().resources()
-	if memory != nil && memory.IsNearlyFull() && !memory.IsFull() {
-		add(diagnose.CodeMemoryNearlyFull, &m.instance, "the master uses over 90%% of maxmemory and cannot evict keys").Advise("%s", c.advised(m).RaiseMemory())
-	}
-	if memory != nil && memory.MaxMemoryBytes == 0 && c.advised(m).Deployment == advice.Init {
-		add(diagnose.CodeNoMemoryLimit, &m.instance, "the master has no maxmemory, so its data can grow until the kernel kills the servers").Advise("%s", c.advised(m).LimitMemory())
-	}
 }
 
 func problemReasons(problems []status.ServerProblem) (reasons []status.Reason) {

@@ -3,13 +3,11 @@ package sentinel
 import (
 	"time"
 
-	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/rules/membership"
-	"gosentinel/sentinel/internal/diagnose"
 )
 
-// This file finds the servers that `apply` has left out. No decision depends on it, because a
-// rollout needs readiness and switchovers while the revisions differ.
+// This file records the revisions that show which servers `apply` has left out. No decision depends on
+// them, because a rollout needs readiness and switchovers while the revisions differ.
 //
 // Rule: M-55.
 
@@ -49,19 +47,4 @@ func (c *Core) newestRevision(m *master) (newest int64, complete bool) {
 		}
 	})
 	return newest, complete
-}
-
-func (c *Core) findOutdatedServers(m *master, add addFinding) {
-	newest, complete := c.newestRevision(m)
-	m.eachInstance(func(i *instance) {
-		report, current := i.process.revision, newest
-		if !complete {
-			// After a restart or a network partition, the other supervisors need a moment to register.
-			current = max(current, report.relayed)
-		}
-		if c.hasRevision(i) && report.own < current {
-			add(diagnose.CodeConfigOutdated, i, "server %s has revision %d of the configuration while another has %d, so its users and settings may be outdated", c.replicaName(i.addr), report.own, current).
-				About(c.replicaName(i.addr)).Advise("Run %s without --skip. If that host was removed from the group, first run init with --add and then --remove for it", advice.Gosentinel("apply", m.familyName()))
-		}
-	})
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gosentinel/conf"
+	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/names"
 )
 
@@ -72,36 +73,38 @@ func (c *Core) mayBeExcluded(r *replica) bool {
 	})
 }
 
-// unmatchedCandidates describes the candidate lines of m that match none of its servers.
-// Those of a cluster apply to all its shards, and are reported for the first.
-func (c *Core) unmatchedCandidates(m *master) (texts []string) {
+// unmatchedSettings returns the candidate lines and preferred zones of m that match none of its servers.
+// Those of a cluster apply to all its shards, and are returned for the first. For the first master, it
+// adds the zone-of lines that match no server or Sentinel.
+func (c *Core) unmatchedSettings(m *master) (all []diagnose.Unmatched) {
+	addLine := func(setting diagnose.Setting, p conf.Pair, host string) {
+		line := diagnose.Unmatched{Setting: setting, Key: p.Key, Value: p.Value}
+		if n := c.names.Entries()[host]; n != nil {
+			line.IsHostName, line.IPs = true, n.Latest
+		}
+		all = append(all, line)
+	}
 	for _, p := range m.options.Candidates {
 		host, _ := names.CandidateHost(p)
 		if !c.names.AwaitsFirstLookup(host) && c.lacks(m.family(), m, func(i *instance) bool { return i.kind != kindPeer && c.names.IsCandidate(p, i.addr) }) {
-			texts = append(texts, "candidate "+p.Key+" "+p.Value+" has no effect: "+c.names.WhyUnmatched(host, "server of "+m.familyName()))
+			addLine(diagnose.SettingCandidate, p, host)
 		}
 	}
-	return texts
-}
-
-// unmatchedZones describes the preferred zones of m that have none of its servers, and, for
-// the first master, the zone-of lines that match no server or Sentinel.
-func (c *Core) unmatchedZones(m *master) (texts []string) {
 	for zone := range strings.SplitSeq(m.options.PreferZone, ",") {
 		// A server that is about to send its first INFO may report that zone.
 		in := func(i *instance) bool {
 			return i.kind != kindPeer && (equalFold(c.zone(i), zone) || i.infoAt == never && !i.sdown)
 		}
 		if zone != "" && c.lacks(m.family(), m, in) {
-			texts = append(texts, "prefer-zone "+zone+" has no effect: no known server of "+m.familyName()+" is in that zone. Correct the name or add a zone-of line")
+			all = append(all, diagnose.Unmatched{Setting: diagnose.SettingPreferZone, Key: zone})
 		}
 	}
 	for _, p := range c.general.Zones {
 		if !c.names.AwaitsFirstLookup(p.Key) && c.lacks(c.masters, m, func(i *instance) bool { return c.names.ZoneMatch(p.Key, i.addr) >= 0 }) {
-			texts = append(texts, "zone-of "+p.Key+" "+p.Value+" has no effect: "+c.names.WhyUnmatched(p.Key, "server or Sentinel"))
+			addLine(diagnose.SettingZoneOf, p, p.Key)
 		}
 	}
-	return texts
+	return all
 }
 
 // family returns the masters that share the options of m.

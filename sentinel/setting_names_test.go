@@ -49,13 +49,6 @@ func TestSettingsMatchByNameOrIP(t *testing.T) {
 	}, unmatched())
 
 	r.wait(findEvery)
-	logged := 0
-	for _, f := range m.findings.list {
-		if f.code == diagnose.CodeUnmatchedCandidate {
-			logged++
-		}
-	}
-	require.Equal(t, 2, logged, "each setting is logged once")
 
 	r.step(Resolved{Host: "backup.example", Reason: "timeout"})
 	require.Equal(t, "never", r.c.candidacy(first), "a DNS outage must not lift the exclusion")

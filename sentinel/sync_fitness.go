@@ -19,8 +19,6 @@ import (
 const (
 	// fitnessPeriod is how often the tests are repeated on one connection.
 	fitnessPeriod = 10 * time.Second
-	// proxyReportAge is for how long a proxy's statement holds while it polls. It repeats it as often as it polls, at most every second.
-	proxyReportAge = 3 * time.Second
 	// noClientID is a client ID that no server assigns.
 	noClientID = "9223372036854775807"
 )
@@ -206,7 +204,7 @@ func (c *Core) proxyRefusing(in Request) {
 		c.refuse(in.ID, textNoMaster)
 		return
 	}
-	c.noteProxyRefusal(m, string(in.Args[2]), in.Client, string(in.Args[6]))
+	m.fleet.NoteRefusal(string(in.Args[2]), problems.Printable(in.Client), problems.Printable(string(in.Args[6])), c.now.Mono)
 	c.touch(&m.node)
 	c.reply(in.ID, resp.OK)
 }

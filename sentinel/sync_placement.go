@@ -6,7 +6,6 @@ import (
 	"gosentinel/internal/rules/failback"
 	"gosentinel/internal/rules/membership"
 	"gosentinel/replication"
-	"gosentinel/sentinel/internal/diagnose"
 )
 
 // A failover can promote a server that the operator does not prefer. In synchronous mode it promotes
@@ -96,22 +95,21 @@ func (c *Core) bestPlaced(m *master, admits func(*replica) bool) (best *replica)
 	return best
 }
 
-func (c *Core) findMisplacedMaster(m *master, add addFinding) {
+// preferredServer returns the address of the best replica and the criterion by which it outranks the master, or "".
+func (c *Core) preferredServer(m *master) (address, by string) {
 	hasPreference := m.synchronous() || m.options.FailbackAfter > 0
 	if !hasPreference || m.sdown || m.failover.state != stateNone {
-		return
+		return "", ""
 	}
 	best := c.bestPlaced(m, func(r *replica) bool {
 		return c.mayTakeOver(r) && !r.process.cannotSave && !r.isNewerThanAnother()
 	})
 	if best == nil {
-		return
+		return "", ""
 	}
-	by, _ := c.outranksMaster(best)
+	by, _ = c.outranksMaster(best)
 	if by == "" {
-		return
+		return "", ""
 	}
-	target := c.replicaName(best.addr)
-	add(diagnose.CodeMasterNotPreferred, &m.instance, "master %s is not on a preferred server: %s ranks higher by %s", c.replicaName(m.addr), target, by).
-		Advise("To move it, run %s", failoverCommand(m, target))
+	return c.replicaName(best.addr), by
 }

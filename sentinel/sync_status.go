@@ -74,7 +74,7 @@ func (c *Core) syncStatus(m *master) status.SyncStatus {
 	if s.State = status.SyncActive; c.enforcingSentinels(m) < quorum.Majority(m.voters()) {
 		s.State, s.Reason = status.SyncActivating, "a majority of the Sentinels has not confirmed the mode yet"
 	}
-	s.Risk, s.Refusal = c.riskOfFailure(m, &a), c.proxyRefusal(m)
+	s.Risk, s.Refusal = c.riskOfFailure(m, &a), m.fleet.Refusal(c.now.Mono)
 	if absent := c.lostSpare(m, s.Members); absent != nil && s.Risk == "" {
 		s.Risk = "the loss of one more server would stop the group, because " + absent.name + " is not a working member"
 		s.NoSpare = true

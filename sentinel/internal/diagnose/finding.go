@@ -1,10 +1,12 @@
 package diagnose
 
 import (
+	"cmp"
 	"fmt"
 
 	"gosentinel/internal/rules/advice"
 	"gosentinel/replication"
+	"gosentinel/sentinel/status"
 )
 
 // Role says what kind of instance a Subject is.
@@ -57,6 +59,24 @@ func (f *Finding) About(server string) *Finding {
 
 // Advise sets Step.
 func (f *Finding) Advise(format string, args ...any) { f.Step = fmt.Sprintf(format, args...) }
+
+// Public returns the finding as reports show it. For a finding about this Sentinel, the caller adds Server.
+//
+// Rule: O-140.
+func (f *Finding) Public() status.Finding {
+	public := status.Finding{Code: f.Code.String(), Level: status.FindingInfo, Master: f.Subject.Master, Text: f.Text(), Step: f.Step}
+	if f.Code.IsWarning() {
+		public.Level = status.FindingWarning
+	}
+	switch {
+	case f.ProxyPort != 0:
+		public.Address = replication.Join(f.ProxyHost, f.ProxyPort)
+	case f.Subject.Role == RoleReplica, f.Subject.Role == RolePeer:
+		public.Address = f.Subject.Address()
+	}
+	public.Server = cmp.Or(public.Address, f.Server)
+	return public
+}
 
 // List has findings in the order in which they are reported.
 type List []Finding

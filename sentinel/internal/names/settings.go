@@ -68,17 +68,6 @@ func (c *Cache[U]) AwaitsFirstLookup(host string) bool {
 	return IsHostName(host) && len(c.entries) < MaxEntries
 }
 
-// WhyUnmatched explains why the host in a setting matches no instance of the kind that what names.
-func (c *Cache[U]) WhyUnmatched(host, what string) string {
-	why := "it matches no known " + what
-	if n := c.entries[host]; n != nil && len(n.Latest) == 0 {
-		why = "the host name does not resolve"
-	} else if n != nil {
-		why = "the host name resolves to " + strings.Join(n.Latest, ", ") + ", and no known " + what + " has that address"
-	}
-	return why + ". Correct or remove the setting"
-}
-
 func isLiteral(host string) bool {
 	_, ok := conf.CanonicalIP(host)
 	return ok

@@ -1,0 +1,172 @@
+package sentinel
+
+import (
+	"gosentinel/conf"
+	"gosentinel/replication"
+	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/internal/forwarding"
+	"gosentinel/sentinel/internal/refusal"
+)
+
+// This file gathers the facts for package diagnose. It runs for every overview, so it formats nothing
+// for a healthy master, and gathers a costly fact only if a rule can use it.
+
+// findings returns what holds of m now.
+//
+// Rule: G-9.
+func (c *Core) findings(m *master) diagnose.List {
+	s := diagnose.Snapshot{
+		Now: c.now.Mono, WallMS: c.now.Wall, Group: c.advised(m), LeadsFamily: m.leadsFamily(),
+		Master: c.masterFacts(m), Replicas: make([]diagnose.Replica, len(m.replicas)), Peers: make([]diagnose.Peer, len(m.peers)),
+		Sentinels: diagnose.Sentinels{
+			Voters: m.voters(), Known: m.knownVoters(), Usable: c.usable(m), Upstream: m.originals(),
+			IsDiscovering: c.discovering(m), HelloPeriod: c.params.PublishPeriod,
+		},
+		Settings:   c.settingFacts(m),
+		Conditions: c.conditionFacts(m), Problems: c.serverProblems(m), Unmatched: c.unmatchedSettings(m),
+		LostWrites: m.lostWrites.record, BadHellos: m.badHellos, Hosts: c.hostFacts(m), RefusedProxies: m.fleet.Refused(c.now.Mono),
+	}
+	for k, r := range m.replicas {
+		s.Replicas[k] = c.replicaFacts(r)
+	}
+	for k, p := range m.peers {
+		s.Peers[k] = c.peerFacts(p)
+	}
+	s.NewestRevision, s.HasAllRevisions = c.newestRevision(m)
+	c.findSync(m, c.appendTo(&s.SyncFindings))
+	if hold := c.heldBy(m); m.odown {
+		s.Master.HeldBy = refusal.Text(hold)
+	}
+	if s.IsServing() {
+		if r := c.successor(m); r != nil {
+			s.Master.Successor = r.name
+		}
+	}
+	if s.NeedsCandidate() && !c.someEligible(m) {
+		s.Master.LacksCandidate, s.Master.Rejections = true, c.rejections(m)
+	}
+	if m.shard != nil {
+		c.findShard(m, c.appendTo(&s.ShardFindings))
+	}
+	return s.Findings()
+}
+
+// ownFindings are about this Sentinel, and affect each of its masters.
+func (c *Core) ownFindings() diagnose.List {
+	self := diagnose.Self{WallMS: c.now.Wall, SignsHellos: c.signsHellos(), AcceptsAnonymous: c.acceptsAnonymous()}
+	self.SaveError, self.Certificate = c.diskProblem(), c.certificate
+	if c.certificate.ExpiresSoon(c.now.Wall) {
+		self.Renewal = c.renewalGroup()
+	}
+	return self.Findings()
+}
+
+// subject names i in a finding.
+func (c *Core) subject(i *instance) diagnose.Subject {
+	roles := [...]diagnose.Role{kindMaster: diagnose.RoleMaster, kindReplica: diagnose.RoleReplica, kindPeer: diagnose.RolePeer}
+	return diagnose.Subject{Role: roles[i.kind], Master: i.of.name, Name: i.name, Host: i.addr.Shown(c.announceHostnames), Port: i.addr.Port}
+}
+
+func (c *Core) instanceFacts(i *instance) diagnose.Instance {
+	f := diagnose.Instance{Subject: c.subject(i), IsDown: i.sdown, TLSError: i.tlsFailure()}
+	if i.sdown || i.kind == kindMaster {
+		f.Failure = c.connectionError(i)
+	}
+	return f
+}
+
+func (c *Core) serverFacts(i *instance) diagnose.Server {
+	return diagnose.Server{
+		Instance: c.instanceFacts(i), HasReported: i.infoAt != never, Info: i.infoText, HasStalledDisk: i.process.fsyncs.Stalled(),
+		HasRevision: c.hasRevision(i), Revision: i.process.revision.own, RelayedRevision: i.process.revision.relayed,
+	}
+}
+
+func (c *Core) masterFacts(m *master) diagnose.Master {
+	f := diagnose.Master{
+		Server: c.serverFacts(&m.instance), Current: c.subject(m.currentInstance()), Memory: m.currentInstance().resources(),
+		IsODown: m.odown, HasMasterRole: m.role == replication.Master, IsClusterNode: m.isNode(), WasImporting: m.copies.wasImporting,
+		HasMinReplicas: m.info.MinReplicas, ReplicasForWrites: m.replicasForWrites(),
+		HasNoGoodReplica: m.rejectsWrites(), HasRejectedWrites: m.hasRejectedWrites(), HasPausedWrites: c.hasPausedWrites(m),
+		Loss: c.lossFinding(m),
+	}
+	if m.handing > replication.NoFailover {
+		f.FailoverCommandFor = c.now.Mono - m.handingSince
+	}
+	if m.loading() {
+		f.Loading = refusal.Text(m.impairment())
+	}
+	if c.inMaintenance(m) && m.restartedUnassigned() && c.isHeldByMaintenance(m) {
+		f.IsUnassigned, f.Obstacle = true, c.comebackObstacle(m, c.automaticDecision(m))
+	}
+	f.Preferred, f.PreferredBy = c.preferredServer(m)
+	return f
+}
+
+func (c *Core) replicaFacts(r *replica) diagnose.Replica {
+	f := diagnose.Replica{
+		Server: c.serverFacts(&r.instance), DownFor: c.now.Mono - r.sdownSince,
+		HasBrokenLink: c.hasBrokenLink(r), HasOtherDataSet: r.holdsOtherDataSet(), Resyncs: &r.resyncs,
+		IsClaimed: c.leavesAlone(r) && c.now.Mono < r.identity.claimedUntil, Claims: len(r.identity.claims),
+		IsReused: r.identity.isReused, MayBeFormerMaster: r.mayBeFormerMaster() && r.reportedOnThisConnection(),
+		IsPromotable: c.general.ExternalPort != 0 && c.mayJoin(&r.instance),
+	}
+	f.IsUnassigned = c.inMaintenance(r.of) && f.HasBrokenLink && r.restartedUnassigned() && !r.of.hasDataOf(r)
+	return f
+}
+
+func (c *Core) peerFacts(p *peer) diagnose.Peer {
+	f := diagnose.Peer{
+		Instance: c.instanceFacts(&p.instance), IsVoter: p.counts(),
+		SilentFor: c.now.Mono - p.heardAt, UnsignedFor: c.now.Mono - p.signedAt,
+		IsUpstream: p.proven() && p.link.kindOn != 0 && !p.link.isGosentinel, DeniesPeerList: p.roster.isDenied,
+	}
+	for _, d := range p.deliveries() {
+		state, reason := c.ackStatus(p, d)
+		if c.outstanding(p.of, d) && d.IsMissing(state) && state != forwarding.Awaited {
+			f.Unacknowledged = append(f.Unacknowledged, diagnose.Delivery{Command: d.Text(), Reason: c.peerReason(p, reason)})
+		}
+	}
+	return f
+}
+
+func (c *Core) settingFacts(m *master) diagnose.Settings {
+	o := &m.options
+	f := diagnose.Settings{
+		Quorum: o.Quorum, ExpectedSentinels: o.ExpectedSentinels, ExpectedReplicas: o.ExpectedReplicas,
+		WantsSync: m.wantsSync(), WatchesSignatures: c.general.HelloAuth == conf.AuthWatch,
+		DownAfter: m.downAfter, UnreachableAfter: m.unreachableAfter, LacksTCPAcks: c.lacksAcks,
+		ExternalPort: c.general.ExternalPort, ExternalAddresses: c.general.ExternalAddresses,
+	}
+	if m.originals() > 0 {
+		f.Guards = o.Guards()
+	}
+	return f
+}
+
+func (c *Core) conditionFacts(m *master) (all []diagnose.Condition) {
+	for _, x := range c.currentConditions(m) {
+		i := m.instanceAt(x.addr)
+		if i == nil {
+			i = &m.instance
+		}
+		all = append(all, diagnose.Condition{Code: x.code, Subject: c.subject(i), Address: c.replicaName(x.addr), Text: x.text, Step: x.step})
+	}
+	return all
+}
+
+func (c *Core) hostFacts(m *master) (all []diagnose.Host) {
+	c.eachHost(m, func(i *instance, host string, s hostStatus) {
+		h := diagnose.Host{Name: host, SaveError: s.NotSaved, Certificate: s.Certificate}
+		for _, p := range s.Proxies {
+			if c.failsFor(m, p) {
+				h.FailingProxies = append(h.FailingProxies, diagnose.FailingProxy{ID: p.ID, Port: p.Port, Cause: p.Cause, Step: p.Step, IsLocal: p.IsLocal})
+			}
+		}
+		if h.SaveError != "" || h.Certificate != (diagnose.Certificate{}) || h.FailingProxies != nil {
+			h.Subject, h.Renewal = c.subject(i), c.renewalGroup()
+			all = append(all, h)
+		}
+	})
+	return all
+}
