@@ -14,6 +14,7 @@ require (
 	github.com/tidwall/redcon v1.6.4
 	golang.org/x/sys v0.51.0
 	golang.org/x/term v0.49.0
+	golang.org/x/text v0.45.0
 )
 
 require (

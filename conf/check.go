@@ -4,6 +4,8 @@ import (
 	"errors"
 	"slices"
 	"strings"
+
+	"gosentinel/internal/wire/syntax"
 )
 
 // Severity is how bad a Problem is.
@@ -72,6 +74,7 @@ type Report struct {
 	Problems []Problem
 	lines    []place // all lines that were read, in order
 	aclLines []place
+	decoded  []string // the files that had a byte order mark
 }
 
 // NewReport returns an empty Report about text that another package reads, for Reject.
@@ -80,11 +83,16 @@ func NewReport(text string) *Report {
 }
 
 // SetACLFile gives For the content of the configuration's aclfile.
-func (r *Report) SetACLFile(name, text string) { r.aclLines = places(name, text) }
+func (r *Report) SetACLFile(name, text string) {
+	r.aclLines = places(name, text)
+	if syntax.Decode(text) != text {
+		r.decoded = append(r.decoded, name)
+	}
+}
 
 func places(file, text string) (all []place) {
-	for raw := range strings.SplitSeq(text, "\n") {
-		all = append(all, place{file, len(all) + 1, raw})
+	for n, raw := range syntax.Lines(text) {
+		all = append(all, place{file, n, raw})
 	}
 	return all
 }
@@ -100,7 +108,7 @@ func Check(host Host, checks Checks, in Input) *Report {
 	l.all = n
 	_ = l.load(in) // what it says is in the notes
 	l.cfg.apply(l.vals)
-	r := &Report{Config: l.cfg, Problems: n.problems, lines: n.lines}
+	r := &Report{Config: l.cfg, Problems: n.problems, lines: n.lines, decoded: l.decoded}
 	if !slices.ContainsFunc(r.Problems, func(p Problem) bool { return p.Code == codeFile && p.Line == 0 }) {
 		r.review()
 	}

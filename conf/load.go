@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gosentinel/internal/wire/acl"
+	"gosentinel/internal/wire/syntax"
 )
 
 // maxIncludes is how many included files one configuration may have: far more
@@ -95,6 +96,7 @@ type loader struct {
 	unknowns    int // lines with an unknown directive
 	optionsFrom int // the line of the main text at which command-line options begin
 	warnedCR    bool
+	decoded     []string          // the files that had a byte order mark
 	ownLines    []place           // the #gosentinel lines, for warnUnmatched
 	userFiles   map[string]string // the file that declares each user
 
@@ -142,7 +144,7 @@ func (l *loader) load(in Input) error {
 		if err := l.budget.spend(in.Stdin); err != nil {
 			return l.fail(&OpenError{"-", err})
 		}
-		text = append(text, in.Stdin...)
+		text = append(text, l.decode("", in.Stdin)...)
 	}
 	text = append(text, '\n')
 	l.optionsFrom = bytes.Count(text, []byte("\n")) + 1
@@ -188,9 +190,18 @@ func (l *loader) read(name string) ([]byte, error) {
 			return nil, &OpenError{n, err}
 		}
 		l.noteModified(n)
-		text = append(text, content...)
+		text = append(text, l.decode(n, content)...)
 	}
 	return text, nil
+}
+
+// decode remembers the files with a byte order mark, because Redis Sentinel cannot read them.
+func (l *loader) decode(name string, content []byte) []byte {
+	text := syntax.Decode(content)
+	if !bytes.Equal(text, content) {
+		l.decoded = append(l.decoded, name)
+	}
+	return text
 }
 
 // text applies all lines of one text, the main one or an included one, which has a

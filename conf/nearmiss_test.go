@@ -120,7 +120,13 @@ func TestByteOrderMark(t *testing.T) {
 		r.For(Redis70)
 		assert.True(t, r.Failed(), "Redis Sentinel rejects it")
 	}
-	assert.Contains(t, check("\xff\xfep\x00o\x00").Problems[0].Hint, "UTF-16")
+	utf16 := "\xff\xfe" + strings.Join(strings.Split(groupLines, ""), "\x00") + "\x00"
+	plain, err := load(groupLines)
+	require.NoError(t, err)
+	converted, err := load(utf16)
+	require.NoError(t, err)
+	assert.Equal(t, plain.State, converted.State)
+	assert.Equal(t, string(Rewrite([]byte(groupLines), plain.Values, nil, plain.State)), string(Rewrite([]byte(utf16), plain.Values, nil, plain.State)))
 	assert.Contains(t, check("hz\u00a01").Problems[0].Hint, "U+00A0")
 }
 

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"gosentinel/internal/wire/acl"
-	"gosentinel/internal/wire/syntax"
 )
 
 // Original is a program that sentinel.conf may go back to.
@@ -132,8 +131,10 @@ var unknownWords = map[string]Original{
 // Rule: O-76.
 func (r *Report) For(o Original) {
 	v := &reviewer{Report: r, state: &r.Config.State}
+	for _, name := range r.decoded {
+		v.unloadable(place{file: name, n: 1}, aim{}, "save the file as UTF-8 without a BOM", "%s does not support a byte order mark", o)
+	}
 	for _, p := range r.lines {
-		v.byteOrderMark(p, o)
 		words, ok := splitWords(p.text())
 		if !ok || len(words) == 0 || strings.HasPrefix(words[0], "#") {
 			continue
@@ -155,7 +156,6 @@ func (r *Report) For(o Original) {
 		}
 	}
 	for _, p := range r.aclLines {
-		v.byteOrderMark(p, o)
 		if !strings.HasPrefix(p.text(), "#") {
 			v.userRules(p, strings.Fields(p.text()), o)
 		} else if o != Redis8 {
@@ -169,12 +169,6 @@ func (r *Report) For(o Original) {
 		case p.Code == codeUserTwice && o != Redis62:
 			p.Severity, p.Hint = IsError, o.String()+" rejects duplicate users; keep one declaration"
 		}
-	}
-}
-
-func (r *reviewer) byteOrderMark(p place, o Original) {
-	if strings.HasPrefix(p.raw, syntax.BOM) {
-		r.unloadable(p, word(0), "save the file as UTF-8 without a BOM", "%s does not support a byte order mark", o)
 	}
 }
 

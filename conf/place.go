@@ -13,14 +13,14 @@ import (
 type place struct {
 	file string // the included file or the state file; "" = the text that Load begins with
 	n    int    // from 1, in that text
-	raw  string // as the file has it
+	raw  string // as the decoded file has it
 }
 
 // text is the stripped line.
 func (p place) text() string { return strip(p.raw) }
 
-// strip removes a byte order mark and the blanks around a line.
-func strip(raw string) string { return strings.Trim(strings.TrimPrefix(raw, syntax.BOM), blanks) }
+// strip removes the blanks around a line.
+func strip(raw string) string { return strings.Trim(raw, blanks) }
 
 // aim is which words of a line a message is about; the zero aim is the whole line.
 type aim struct{ from, to int }
@@ -65,7 +65,7 @@ func (a aim) columns(raw string) (from, to int) {
 // word whose quotes are unbalanced is the last, up to the end of the line.
 func wordPlaces(line string) (at [][2]int) {
 	line = strings.TrimRight(line, blanks)
-	for rest := strings.TrimPrefix(line, syntax.BOM); ; {
+	for rest := line; ; {
 		for rest != "" && resp.IsSpace(rest[0]) {
 			rest = rest[1:]
 		}
@@ -109,9 +109,6 @@ func (l *loader) reject(p place, message string) error {
 	e.Hint = cmp.Or(e.Hint, syntax.InvisibleHint(e.Text))
 	if strings.Contains(e.Text, "\r") {
 		e.Hint = hintCR
-	}
-	if syntax.IsUTF16(p.raw) {
-		e.Hint = syntax.UTF16Hint
 	}
 	return l.fail(e)
 }

@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/internal/wire/acl"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/internal/wire/syntax"
 )
 
 // marker is the comment before the first line that a rewrite appends.
@@ -73,7 +74,7 @@ func newRewriter(old []byte, from *State) *rewriter {
 	}
 	text := string(old)
 	r.slots = make([]string, 0, strings.Count(text, "\n")+64)
-	for raw := range strings.SplitSeq(text, "\n") {
+	for _, raw := range syntax.Lines(text) {
 		r.slots = append(r.slots, r.slot(len(r.slots), strip(raw)))
 	}
 	return r

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"gosentinel/internal/wire/syntax"
 )
 
 // Settings that name a password file. Each is a `#gosentinel` line.
@@ -142,7 +144,7 @@ func (all SecretFiles) first(setting, name string, inline Secret) Secret {
 // Rule: C-160.
 func ParseSecrets(setting string, text []byte) ([]Secret, error) {
 	var values []Secret
-	for line := range strings.SplitSeq(strings.TrimPrefix(string(text), "\uFEFF"), "\n") {
+	for _, line := range syntax.Lines(string(text)) {
 		switch line = strings.TrimRight(line, "\r"); {
 		case strings.TrimSpace(line) == "":
 		case strings.IndexByte(line, 0) >= 0:

@@ -13,6 +13,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/ops/settings"
+	"gosentinel/internal/wire/syntax"
 )
 
 func (w *world) configSet() *cobra.Command {
@@ -96,7 +97,7 @@ func secretValue(c *cobra.Command, name, typed string) (string, error) {
 	} else {
 		input, err = io.ReadAll(io.LimitReader(c.InOrStdin(), conf.MaxSize))
 	}
-	password := strings.TrimRight(strings.TrimPrefix(string(input), "\ufeff"), "\r\n")
+	password := strings.TrimRight(syntax.Decode(string(input)), "\r\n")
 	switch {
 	case err != nil:
 		return "", fmt.Errorf("cannot read %s from standard input: %w", name, err)

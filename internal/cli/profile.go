@@ -51,12 +51,9 @@ func applyProfile(c *cobra.Command) error {
 	if err != nil {
 		return fmt.Errorf("cannot read the profile: %w", err)
 	}
-	if syntax.IsUTF16(string(text)) {
-		return fmt.Errorf("%s: %s", path, syntax.UTF16Hint)
-	}
 	// This is decided first, because setting a flag marks it as given.
 	wanted := slices.DeleteFunc(slices.Clone(profileOptions), func(name string) bool { return !takesFromProfile(c, name) })
-	for number, line := range syntax.Lines(lineEnds.Replace(string(text))) {
+	for number, line := range syntax.Lines(lineEnds.Replace(syntax.Decode(string(text)))) {
 		name, value, err := parseProfileLine(line, filepath.Dir(path))
 		if err == nil && slices.Contains(wanted, name) {
 			err = c.Flags().Set(name, value)
@@ -221,7 +218,7 @@ func profileOfSentinels(c *cobra.Command, systemDir string) string {
 // listedSentinels returns a profile's addresses. It ignores errors, because the user has not asked for this profile.
 func listedSentinels(path string) (listed []string) {
 	text, _ := readlimit.File(path, maxProfileSize)
-	for _, line := range syntax.Lines(lineEnds.Replace(string(text))) {
+	for _, line := range syntax.Lines(lineEnds.Replace(syntax.Decode(string(text)))) {
 		name, value, _ := parseProfileLine(line, "")
 		if name != "sentinel" {
 			continue

@@ -105,9 +105,6 @@ func (c *serverConfig) readFile(path string) error {
 	if c.bytesRead > maxConfigBytes {
 		return fmt.Errorf("%s: the configuration and its included files exceed the limit of %d MiB", path, maxConfigBytes>>20)
 	}
-	if syntax.IsUTF16(string(text)) {
-		return fmt.Errorf("%s: %s", path, syntax.UTF16Hint)
-	}
 	for _, line := range syntax.Lines(string(text)) {
 		if len(c.lines) >= maxConfigLines {
 			return fmt.Errorf("%s: the configuration and its included files exceed the limit of %d lines", path, maxConfigLines)

@@ -52,16 +52,16 @@ func TestModulesOfTheImageAreLoadedOnce(t *testing.T) {
 // Rule: M-10.
 func TestIncludedFiles(t *testing.T) {
 	h := newHost(t)
-	h.write("conf.d/a", "timeout 1")
 	h.write("conf.d/.a.swp", "hz 1")
 	h.write("cycle", "include cycle")
 	h.write("half", strings.Repeat("#", maxConfigBytes/2))
-	h.write("utf16", "\xff\xfeh\x00z\x00")
+	h.write("utf16", "\xff\xfet\x00i\x00m\x00e\x00o\x00u\x00t\x00 \x001\x00")
+	h.write("conf.d/a", "include utf16")
 	h.start("include conf.d/*")
 	require.Equal(t, "1", h.config.value("timeout"))
 	require.Empty(t, h.config.value("hz"))
 	for config, want := range map[string]string{
-		"include absent": "no such file", "include cycle": "includes itself", "include half\ninclude half": "limit of 2 MiB", "include utf16": "UTF-16",
+		"include absent": "no such file", "include cycle": "includes itself", "include half\ninclude half": "limit of 2 MiB",
 	} {
 		h.configure(config)
 		_, err := ReadSettings(h.options.Argv)

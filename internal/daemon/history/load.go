@@ -12,12 +12,13 @@ import (
 	"strings"
 
 	"gosentinel/internal/base/plural"
+	"gosentinel/internal/wire/syntax"
 	"gosentinel/sentinel/status"
 )
 
-// padding is ignored around a line: white space, a byte order mark, and the NUL
+// padding is ignored around a line: white space, and the NUL
 // bytes that a file system can leave behind after a power failure.
-const padding = " \t\r\n\x00\ufeff"
+const padding = " \t\r\n\x00"
 
 // scan is the result of reading one file.
 type scan struct {
@@ -57,7 +58,7 @@ func (s *Store) load(path string) (sc scan) {
 		var problem error
 		if line, size, err = readLine(lines); size > int64(len(line)) {
 			problem, sc.unknown = fmt.Errorf("longer than %d bytes", maxLine), true
-		} else if line = bytes.Trim(line, padding); len(line) > 0 {
+		} else if line = bytes.Trim(syntax.Decode(line), padding); len(line) > 0 {
 			problem = s.loadLine(line, &sc)
 		}
 		if problem != nil {

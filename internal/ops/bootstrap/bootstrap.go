@@ -248,12 +248,10 @@ func notFound(root string, cause error) error {
 }
 
 func (d *deployment) decode(text []byte, name string) error {
-	decoder := json.NewDecoder(bytes.NewReader(bytes.TrimPrefix(text, []byte("\ufeff"))))
+	decoder := json.NewDecoder(bytes.NewReader(syntax.Decode(text)))
 	decoder.DisallowUnknownFields()
 	err := decoder.Decode(&d.Group)
 	switch {
-	case syntax.IsUTF16(string(text)):
-		return errors.New(syntax.UTF16Hint)
 	case d.Version > clusterVersion || (err == nil && d.Version < groupVersion):
 		return fmt.Errorf("it has version %d, and this gosentinel reads versions %d and %d", d.Version, groupVersion, clusterVersion)
 	case err != nil:

@@ -197,13 +197,11 @@ func (d *deployment) readShared() error {
 		case errors.Is(err, fs.ErrNotExist) && isOptional:
 		case err != nil:
 			return err
-		case syntax.IsUTF16(string(text)):
-			return fmt.Errorf("%s: %s", path, syntax.UTF16Hint)
 		case filepath.Ext(file) == ".conf" && len(hostplan.Directives(text)) == 0:
 			// A server would start from such a file, without its passwords or its data.
 			return fmt.Errorf("%s has no settings; restore it, and end its lines with LF or CRLF", path)
 		default:
-			d.shared[file] = hostplan.WithLF(text)
+			d.shared[file] = hostplan.WithLF(syntax.Decode(text))
 		}
 	}
 	d.stored["."] = maps.Clone(d.shared)

@@ -19,15 +19,15 @@ type line struct {
 }
 
 func parse(file, text string) (lines []line) {
-	for k, raw := range strings.Split(text, "\n") {
-		lines = append(lines, line{file: file, number: k + 1, text: raw, words: wordsOf(raw)})
+	for number, raw := range syntax.Lines(text) {
+		lines = append(lines, line{file: file, number: number, text: raw, words: wordsOf(raw)})
 	}
 	return lines
 }
 
 // wordsOf returns no words for a comment, or for unbalanced quotes, which the host's check reports.
 func wordsOf(text string) []string {
-	text = strings.TrimSpace(strings.TrimPrefix(text, syntax.BOM))
+	text = strings.TrimSpace(text)
 	isOwnSetting := strings.HasPrefix(strings.ToLower(text), "#gosentinel")
 	if !isOwnSetting {
 		words, _ := syntax.Words(text)

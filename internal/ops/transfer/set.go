@@ -14,6 +14,7 @@ import (
 
 	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/sys/readlimit"
+	"gosentinel/internal/wire/syntax"
 )
 
 // A set is the backup of a cluster: a directory with a manifest and one snapshot for each shard.
@@ -85,7 +86,7 @@ func readSet(dir string) (m setManifest, err error) {
 	if bytes.Count(text, []byte(",")) > maxSetManifestCommas {
 		return m, fmt.Errorf("%s is damaged: it has more entries than a cluster of %d shards needs", path, maxShards)
 	}
-	err = json.Unmarshal(bytes.TrimPrefix(text, []byte("\ufeff")), &m)
+	err = json.Unmarshal(syntax.Decode(text), &m)
 	switch {
 	case m.Version > partialSetVersion:
 		return m, fmt.Errorf("%s has version %d, and this gosentinel reads up to version %d", path, m.Version, partialSetVersion)

@@ -302,9 +302,6 @@ func parse(name, text string, args []string) (Settings, error) {
 func Read(name, text string, args []string) (s Settings, wrong []Problem) {
 	s = Settings{Map: map[string]string{}, Hold: -1, Drain: 5 * time.Second, Clients: 10000, Threads: 1, NodeTimeout: defaultNode,
 		ManagedBy: managed.Operator, ClientBuffer: defaultClientBuffer, TLS: TLS{Clients: "yes"}}
-	if syntax.IsUTF16(text) {
-		return s, []Problem{{name, 1, syntax.UTF16Hint}}
-	}
 	given := map[string]bool{} // an invalid option is not reported as missing too
 	apply := func(line int, dashes string, words []string) {
 		given[strings.ToLower(words[0])] = true

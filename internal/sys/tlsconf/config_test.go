@@ -136,6 +136,7 @@ func TestFileForms(t *testing.T) {
 		"key first":        key + c.PEM,
 		"CRLF":             strings.ReplaceAll(c.PEM+key, "\n", "\r\n"),
 		"byte order marks": "\ufeff" + c.PEM + "\ufeff" + key,
+		"UTF-16":           "\xff\xfe" + strings.Join(strings.Split(c.PEM+key, ""), "\x00") + "\x00",
 		"bag attributes":   "Bag Attributes\n  friendlyName: x\n" + c.PEM + "Key Attributes: <No Attributes>\n" + strings.TrimSpace(key),
 		"trusted":          strings.ReplaceAll(c.PEM, "CERTIFICATE", "TRUSTED CERTIFICATE") + key,
 	} {
@@ -146,12 +147,11 @@ func TestFileForms(t *testing.T) {
 	huge := write(t, "")
 	require.NoError(t, os.Truncate(huge, maxFileSize+1))
 	for file, cause := range map[string]string{
-		write(t, string(c.Cert.Raw)):                             "DER or PKCS #12",
-		write(t, strings.Join(strings.Split(c.PEM, ""), "\x00")): "UTF-16",
-		write(t, strings.ReplaceAll(c.PEM, "\n", "\r")):          "CR only",
-		write(t, c.PEM[:200]):                                    "truncated or damaged",
-		huge:                                                     "limit of 16 MiB",
-		t.TempDir():                                              "Is a directory",
+		write(t, string(c.Cert.Raw)):                    "DER or PKCS #12",
+		write(t, strings.ReplaceAll(c.PEM, "\n", "\r")): "CR only",
+		write(t, c.PEM[:200]):                           "truncated or damaged",
+		huge:                                            "limit of 16 MiB",
+		t.TempDir():                                     "Is a directory",
 	} {
 		for _, s := range []Settings{{Server: KeyPair{CertFile: file, KeyFile: c.KeyFile}}, {Server: KeyPair{CertFile: c.CertFile, KeyFile: file}}, {CAFile: file}} {
 			_, err := Load(s)

@@ -7,6 +7,7 @@ import (
 	"errors"
 
 	"gosentinel/internal/sys/readlimit"
+	"gosentinel/internal/wire/syntax"
 )
 
 // maxFileSize is about 70 times the size of a distribution's CA bundle.
@@ -14,7 +15,6 @@ const maxFileSize = 16 << 20
 
 var (
 	errBinary  = errors.New("the file is in DER or PKCS #12 format; convert it to PEM")
-	errUTF16   = errors.New("the file is encoded in UTF-16; save it as ASCII or UTF-8")
 	errCR      = errors.New("the lines end in CR only; save the file with LF or CRLF")
 	errDamaged = errors.New("a PEM block is truncated or damaged")
 )
@@ -26,8 +26,7 @@ func readPEM(path string) (blocks []*pem.Block, damaged bool, err error) {
 	if err != nil {
 		return nil, false, err
 	}
-	// Like OpenSSL, accept the byte order marks that Windows editors add. Concatenated files have several.
-	text := bytes.ReplaceAll(data, []byte("\ufeff"), nil)
+	text := syntax.Decode(data)
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		blocks = append(blocks, block)
 	}
@@ -38,8 +37,6 @@ func readPEM(path string) (blocks []*pem.Block, damaged bool, err error) {
 		err = errCR
 	case bytes.Contains(text, []byte("-----BEGIN")):
 		err = errDamaged
-	case bytes.Contains(data, []byte("B\x00E\x00G\x00I\x00N")):
-		err = errUTF16
 	case len(data) > 0 && data[0] == 0x30 && parsed(data, new(asn1.RawValue)):
 		err = errBinary
 	}

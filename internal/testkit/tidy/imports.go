@@ -97,7 +97,7 @@ func keepsPurity(name string) bool {
 	}
 	host, _, _ := strings.Cut(name, "/")
 	if strings.Contains(host, ".") {
-		return name == "github.com/tidwall/redcon" // for its RESP encoding
+		return within(name, "github.com/tidwall/redcon", "golang.org/x/text") // for their encodings
 	}
 	return !slices.Contains(impure, name)
 }

@@ -26,9 +26,6 @@ func (us *Users) Load(path string, text []byte) error {
 	var users []*User
 	var problems strings.Builder
 	seen := make(map[string]bool)
-	if syntax.IsUTF16(string(text)) {
-		return errors.New(path + ": " + syntax.UTF16Hint)
-	}
 	for number, line := range syntax.Lines(string(text)) {
 		line = strings.Trim(line, " \t\r\n")
 		// With CR line endings, a leading comment would hide every user.

@@ -6,20 +6,28 @@ import (
 	"strings"
 	"unicode"
 
+	encoding "golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+
 	"gosentinel/internal/wire/resp"
 )
 
-// BOM is the byte order mark that some Windows editors put before UTF-8 text.
-const BOM = "\ufeff"
+// Decode returns the content of a text file as UTF-8, without byte order marks. It converts UTF-16
+// that has such a mark, as PowerShell writes it. Other bytes stay as they are, because names and
+// passwords need not be UTF-8.
+func Decode[T string | []byte](content T) T {
+	text, _, _ := transform.String(encoding.BOMOverride(transform.Nop), string(content)) // the decoders replace invalid input instead of failing
+	// Each part of a concatenated file can begin with a mark.
+	return T(strings.ReplaceAll(text, "\n\ufeff", "\n"))
+}
 
-// Lines yields the lines of a file with their numbers, from 1, without the line
-// feed and without a byte order mark. Any line can have one, because files get
-// concatenated. The carriage return of CRLF stays; Words treats it as a blank.
+// Lines decodes a file and yields its lines with their numbers, from 1, without the line feed.
+// The carriage return of CRLF stays; Words treats it as a blank.
 func Lines(text string) iter.Seq2[int, string] {
 	return func(yield func(int, string) bool) {
 		n := 0
-		for line := range strings.SplitSeq(text, "\n") {
-			if n++; !yield(n, strings.TrimPrefix(line, BOM)) {
+		for line := range strings.SplitSeq(Decode(text), "\n") {
+			if n++; !yield(n, line) {
 				return
 			}
 		}
@@ -44,14 +52,6 @@ func Words(line string) (words []string, ok bool) {
 		words, line = append(words, word), strings.TrimLeft(rest, " \t\n\v\f\r")
 	}
 	return words, true
-}
-
-// UTF16Hint says what to do about a file for which IsUTF16 holds.
-const UTF16Hint = "the file is encoded as UTF-16; save it as UTF-8"
-
-// IsUTF16 reports whether text begins with a UTF-16 byte order mark.
-func IsUTF16(text string) bool {
-	return strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff")
 }
 
 // InvisibleHint names the first character of line that looks like a blank or like nothing

@@ -94,7 +94,7 @@ func TestListenAddress(t *testing.T) {
 
 func TestLines(t *testing.T) {
 	var got []string
-	for n, line := range Lines(BOM + "# don't edit\r\n" + BOM + "a 'b c' # it's \r\nd \"") {
+	for n, line := range Lines("\ufeff# don't edit\r\n\ufeffa 'b c' # it's \r\nd \"") {
 		words, ok := Words(line)
 		got = append(got, fmt.Sprintf("%d %q %t", n, words, ok))
 	}
@@ -105,5 +105,19 @@ func TestCutFlag(t *testing.T) {
 	for arg, want := range map[string]string{"--Hold=a=B": "hold a=B true", "--hold": "hold  false", "hold=1": "  false", "--pass a=b": "  false"} {
 		name, value, has := CutFlag(arg)
 		assert.Equal(t, want, fmt.Sprintf("%s %s %t", name, value, has))
+	}
+}
+
+func TestDecode(t *testing.T) {
+	for content, want := range map[string]string{
+		"":                       "",
+		"a":                      "a",
+		"\ufeffa\n\ufeffb":       "a\nb",
+		"\ufeffcaf\xe9 \ufeff":   "caf\xe9 \ufeff",
+		"\xff\xfe\xe9\x00\n\x00": "é\n",
+		"\xfe\xff\x00\xe9\x00\n": "é\n",
+		"\xff\xfea\x00b":         "a\ufffd",
+	} {
+		require.Equal(t, want, Decode(content), "%q", content)
 	}
 }
