@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gosentinel/internal/survey"
+	"gosentinel/internal/sys/safefile"
 )
 
 // These commands replace cp and redis-cli in an image that has no shell.
@@ -42,17 +42,7 @@ func copyBinary(dir string) error {
 		return err
 	}
 	defer source.Close()
-	draft, err := os.CreateTemp(dir, ".gosentinel-")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(draft.Name())
-	_, err = io.Copy(draft, source)
-	err = errors.Join(err, draft.Chmod(0o755), draft.Close())
-	if err != nil {
-		return err
-	}
-	return os.Rename(draft.Name(), filepath.Join(dir, defaultName))
+	return safefile.Replace(filepath.Join(dir, defaultName), 0o755, source)
 }
 
 // Rule: M-30.

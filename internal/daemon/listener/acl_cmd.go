@@ -1,16 +1,17 @@
 package listener
 
 import (
+	"bytes"
 	"crypto/rand"
 	"errors"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	"gosentinel/internal/sys/readlimit"
+	"gosentinel/internal/sys/safefile"
 	"gosentinel/internal/wire/acl"
 	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/resp"
@@ -316,27 +317,11 @@ func writeFile(path string, text []byte) error {
 	if len(text) > acl.MaxFileSize {
 		return &readlimit.TooLargeError{Limit: acl.MaxFileSize} // the next start would refuse it
 	}
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".tmp-")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name())
+	mode := os.FileMode(0o600)
 	if info, err := os.Stat(path); err == nil {
-		_ = f.Chmod(info.Mode().Perm())
+		mode = info.Mode().Perm()
 	}
-	_, err = f.Write(text)
-	err = errors.Join(err, f.Sync(), f.Close())
-	if err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), path); err != nil {
-		return err
-	}
-	if dir, err := os.Open(filepath.Dir(path)); err == nil {
-		_ = dir.Sync()
-		dir.Close()
-	}
-	return nil
+	return safefile.Replace(path, mode, bytes.NewReader(text))
 }
 
 func aclLoad(c *client, _ *command.Command, _ [][]byte) {

@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,6 +13,7 @@ import (
 
 	"gosentinel/internal/ops/hostplan"
 	"gosentinel/internal/sys/platform"
+	"gosentinel/internal/sys/safefile"
 )
 
 // directory maps file names to their contents.
@@ -80,17 +82,7 @@ func replaceFile(root *os.Root, path string, content []byte, mode fs.FileMode) e
 	if err != nil {
 		return err
 	}
-	draft := path + ".draft~"
-	f, err := root.OpenFile(draft, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(content)
-	err = errors.Join(err, f.Sync(), f.Close())
-	if err != nil {
-		return errors.Join(err, root.Remove(draft))
-	}
-	return root.Rename(draft, path)
+	return safefile.ReplaceIn(root, path, mode, bytes.NewReader(content))
 }
 
 // Lock excludes other commands from a directory until platform.UnlockAndClose is called on the returned file.

@@ -180,8 +180,10 @@ func (OSDisk) Remove(name string) error { return os.Remove(name) }
 // that cannot do this to a directory are no failure.
 //
 // Rule: C-106.
-func (OSDisk) SyncDir(name string) error {
-	d, err := os.Open(name)
+func (OSDisk) SyncDir(name string) error { return syncDirectory(os.Open, name) }
+
+func syncDirectory(open func(string) (*os.File, error), name string) error {
+	d, err := open(name)
 	if err != nil {
 		return err
 	}
