@@ -5,7 +5,7 @@
 //   - Imports: no package imports in a direction that imports.go forbids.
 //   - Purity: deterministic packages use no goroutines, channels, clocks, mutable
 //     package variables or map iteration.
-//   - LinkFields: only the core's link*.go files write the fields of a link, and only info*.go those of an INFO poll.
+//   - FieldWriters: each field of the core's main structs is written by one family of files.
 //   - Rules: every cited rule is defined exactly once in docs/spec, and every
 //     defined rule is cited by a test or listed as untested.
 //   - Links and Named: the files, headings and Go names that pages mention exist.

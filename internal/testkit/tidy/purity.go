@@ -57,10 +57,19 @@ func (t *Tree) resolve(dir string, files []*File) *types.Info {
 	return info
 }
 
+// noImports resolves nothing but time.Duration, the type of many fields.
 type noImports struct{}
 
-func (noImports) Import(string) (*types.Package, error) {
-	return nil, errors.New("not looked at")
+func (noImports) Import(path string) (*types.Package, error) {
+	if path != "time" {
+		return nil, errors.New("not looked at")
+	}
+	pkg := types.NewPackage(path, path)
+	duration := types.NewTypeName(0, pkg, "Duration", nil)
+	types.NewNamed(duration, types.Typ[types.Int64], nil)
+	pkg.Scope().Insert(duration)
+	pkg.MarkComplete()
+	return pkg, nil
 }
 
 func (t *Tree) impurities(f *File, info *types.Info) (found []string) {

@@ -52,13 +52,6 @@ func TestRules(t *testing.T) {
 			(*Tree).Purity, []string{":3: a pure package must not use map iteration"}},
 		{"elsewhere all is free", "internal/daemon/link/a.go", "package a\nfunc f() {\n\tgo f()\n}\n", (*Tree).Purity, nil},
 
-		{"fields of a link", "sentinel/a.go", "package a\ntype link struct {\n\tn int\n\tm []int\n\tc conn\n\tother\n}\ntype conn struct{ up bool }\ntype other struct{ k int }\n" +
-			"func f(l *link) {\n\tl.n++\n\tl.m[l.n] = 1\n\tl.c.up = l.n > 0\n\tp := &l.n\n\tq := &l.c\n\tl.k = *p\n\tq.up, l.k = true, 2\n}\n", (*Tree).LinkFields,
-			[]string{":11: link field n", ":12: link field m", ":13: link field up", ":14: link field n", ":17: link field up"}},
-		{"fields of an INFO poll", "sentinel/a.go", "package a\ntype infoPoll struct{ n int }\nfunc f(p *infoPoll) {\n\tp.n++\n}\n", (*Tree).LinkFields,
-			[]string{":4: info field n"}},
-		{"fields of a link in its own file", "sentinel/link_a.go", "package a\ntype link struct{ n int }\nfunc f(l *link) {\n\tl.n++\n}\n", (*Tree).LinkFields, nil},
-
 		{"long file", "conf/a.go", "package a\n" + strings.Repeat("\n", 600), (*Tree).Lengths, []string{":1: file has 601 lines"}},
 		{"long function", "conf/a.go", "package a\nfunc f(x int) {\n" + long + "}\n", (*Tree).Lengths, []string{":2: function f has 70 lines"}},
 		{"function at the limit", "conf/a.go", "package a\nfunc f(x int) {\n" + long[:len(long)-5] + "}\n", (*Tree).Lengths, nil},

@@ -28,7 +28,7 @@ func TestRepository(t *testing.T) {
 	}{
 		{"imports", tree.Imports()},
 		{"purity", tree.Purity()},
-		{"field ownership", tree.LinkFields()},
+		{"field ownership", tree.FieldWriters()},
 		{"lengths", tree.Lengths()},
 		{"unfinished work", unfinished},
 		{"unused testdata", tree.Testdata()},
