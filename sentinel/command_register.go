@@ -150,7 +150,7 @@ func (c *Core) register(m *master, addr replication.Addr, runID string) (members
 		return membership.Pending, c.admitApplicant(m, addr, runID)
 	}
 	if i.runID == runID {
-		i.process.supervised = true
+		i.process.noteSupervised()
 	}
 	// A supervisor polls quickly while its server starts or stops, which is when INFO changes.
 	if i.connected() && !i.infoPoll.isAwaited && c.now.Mono-i.infoAsked >= registerPoll {

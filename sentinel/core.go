@@ -8,7 +8,6 @@ import (
 	"gosentinel/internal/base/rng"
 	"gosentinel/quorum"
 	"gosentinel/sentinel/event"
-	"gosentinel/sentinel/internal/deadlines"
 	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/disk"
 	"gosentinel/sentinel/internal/hello"
@@ -93,15 +92,6 @@ type Core struct {
 
 	out   []Effect        // of this step, behind room for its Persist; its memory is used again
 	table resptable.Table // room for the next listing
-}
-
-// scheduler decides which nodes act in a step.
-type scheduler struct {
-	deadlines deadlines.Heap[node]
-	work      []node
-	stale     node   // has acted in vain, see Check; nil = none
-	acting    bool   // nodes are acting now
-	visits    uint64 // nodes that acted, for tests of how cost grows
 }
 
 // New makes a Core from the state in sentinel.conf. Its error says what is
@@ -253,65 +243,6 @@ func (c *Core) NextDeadline() time.Duration {
 // Connections is how many connections there should be to all instances and
 // peers. O(1).
 func (c *Core) Connections() int { return c.linked }
-
-// touch puts n on the list of nodes that act in this step.
-func (c *Core) touch(n node) {
-	p := n.entry()
-	if !p.queued && !p.gone {
-		p.queued = true
-		c.work = append(c.work, n)
-	}
-}
-
-// staleWait is how soon a node acts again whose deadline has passed although it
-// has just acted. Check finds such a mistake; it must not take a whole core.
-const staleWait = time.Millisecond
-
-// runDueNodes lets every node act that was touched or whose time has come, until
-// none is left, and files their next deadlines.
-func (c *Core) runDueNodes() {
-	// Taken out first: a node that is due and was touched acts once.
-	for c.deadlines.Next() <= c.now.Mono {
-		c.touch(c.deadlines.Pop())
-	}
-	c.acting = true
-	// The list grows while it is walked: what a node does may concern others.
-	// A queued election comes last, when the previous one has sent its requests and taken its room.
-	for i := 0; i < len(c.work) || c.admitElection(); i++ {
-		invariant.That(i < 1<<24, "S2.10", "the step does not terminate (node %d)", i)
-		n := c.work[i]
-		// Before it acts, so that whoever touches it meanwhile has it act once more.
-		n.entry().queued = false
-		if n.entry().gone {
-			continue
-		}
-		c.visits++
-		n.act(c)
-		if !n.entry().gone {
-			due := n.due(c)
-			if due <= c.now.Mono {
-				due = c.now.Mono + staleWait
-				// One that is queued acts again in this step, and may still become right.
-				if !n.entry().queued {
-					c.stale = n
-				}
-			}
-			c.deadlines.Set(n, &n.entry().position, due)
-		}
-	}
-	clear(c.work)
-	c.work = c.work[:0]
-	c.acting = false
-	for _, rc := range c.clusters {
-		rc.endStep()
-	}
-}
-
-// drop takes a node out for good.
-func (c *Core) drop(n node) {
-	n.entry().gone = true
-	c.deadlines.Remove(&n.entry().position)
-}
 
 // emit appends an effect that waits for all that is dirty so far.
 //

@@ -1,6 +1,8 @@
 package sentinel
 
 import (
+	"time"
+
 	"gosentinel/quorum"
 	"gosentinel/sentinel/internal/peermsg"
 )
@@ -9,6 +11,12 @@ import (
 type voteGates struct {
 	voteReplyGates       []*link   // peers whose answers wait for a write
 	awaitingVoteRequests []*master // those that wait for what such a peer has asked
+}
+
+// replyGate records that a reply to a peer waits for a write.
+type replyGate struct {
+	voteReplyGate       Seq           // an answer to it waits for this write, and what it asks behind that answer
+	voteReplyGateOpened time.Duration // when the last such answer left; never
 }
 
 // answerVoteRequest decides on our vote, and answers for whom it is.

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/internal/rules/roster"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
@@ -108,17 +107,6 @@ func (c *Core) isSurplus(r *replica) bool {
 	return m.options.ExpectedReplicas > 0 && !isDeclared && !m.wantsSync() && m.replicasInSync() >= m.options.ExpectedReplicas
 }
 
-// noteReusedAddress checks whether an unrelated server runs at the address of a replaced one. Making it
-// a replica would erase its data, so the result outlasts a later shortage of replicas.
-func (c *Core) noteReusedAddress(r *replica) {
-	isUnrelated := r.stray() && !r.sharesGroupData() && (r.role == replication.Master || c.sourceOf(&r.instance) == bestcopy.Outside)
-	isReused := isUnrelated && (r.identity.isReused || c.isSurplus(r))
-	if isReused != r.identity.isReused {
-		r.identity.isReused = isReused
-		c.changeMaster(r.of)
-	}
-}
-
 // mayBeFormerMaster covers a former master that has restarted, and so shares no ID with the group either.
 // Only an operator can tell it from an unrelated server, and it accepts writes meanwhile. Any known
 // address counts, because a restarted Sentinel does not know which of them has been the master's.
@@ -154,7 +142,7 @@ func (c *Core) loadFormerMasters(m *master) {
 	for _, e := range conf.AddressList(list).Endpoints() {
 		addr, ok := c.address(e.Host, e.Port)
 		if ok && !addr.Same(m.addr) && m.findReplica(addr) == nil && len(m.replicas) < maxReplicas {
-			c.newReplica(m, addr).identity.isReused = true
+			c.newReplica(m, addr).identity.markReused()
 		}
 	}
 }

@@ -111,11 +111,11 @@ func (e explainer) sync(s *status.SyncStatus) []status.Reason {
 
 // noteSyncImpairment records since when proxies have accepted no writes for m.
 func (c *Core) noteSyncImpairment(m *master) {
-	switch f := &m.findings; {
+	switch {
 	case c.syncImpairment(m) == "":
-		f.syncStuckAt = 0
-	case f.syncStuckAt == 0:
-		f.syncStuckAt = c.now.Mono + syncStuckAfter
+		m.syncStuckAt = 0
+	case m.syncStuckAt == 0:
+		m.syncStuckAt = c.now.Mono + syncStuckAfter
 	}
 }
 
@@ -124,7 +124,7 @@ func (c *Core) findSync(m *master, add addFinding) {
 	if s == nil {
 		return
 	}
-	switch stuckAt := m.findings.syncStuckAt; {
+	switch stuckAt := m.syncStuckAt; {
 	case stuckAt == 0 || c.now.Mono < stuckAt:
 	case s.State == status.SyncBlocked && c.isPartitionedFromMaster(m):
 		add(diagnose.CodeSyncBlocked, &m.instance, "%s", s.Reason)

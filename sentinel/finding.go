@@ -23,8 +23,6 @@ const (
 type findingSchedule struct {
 	next time.Duration // when the next check is due
 	log  diagnose.Log
-	// syncStuckAt is when a group that is blocked or activating becomes a finding; 0 = it is neither.
-	syncStuckAt time.Duration
 }
 
 // stepResendsAndFindings does the work that is due every findEvery.

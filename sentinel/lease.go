@@ -118,7 +118,7 @@ func (c *Core) grantLease(m *master, holder string, serial int64, ask time.Durat
 	l.wanted, m.proxiedUntil = c.now.Mono, c.now.Mono+leaseMemory
 	c.touch(l)
 	if strings.HasSuffix(holder, syncrep.SharedLogin+syncrep.HolderSuffix) {
-		m.sync.sharedLoginUntil = c.now.Mono + leaseWant
+		m.sync.noteSharedLogin(c.now.Mono)
 	}
 	if m.refusesHolder(holder) {
 		c.logOldProxy(m)

@@ -108,7 +108,7 @@ type link struct {
 // newLink makes the link of i, which is i's alone until others join.
 func (c *Core) newLink(i *instance, dual bool) *link {
 	l := &link{users: []*instance{i}, dual: dual, refusedAt: never, renewedAt: never, movedAt: never, interruptedAt: never,
-		peerProcess: peerProcess{knownAt: c.now.Mono, seenAt: never, accusedAt: never, namedAt: never, voteReplyGateOpened: never}}
+		peerProcess: peerProcess{knownAt: c.now.Mono, seenAt: never, accusedAt: never, namedAt: never, replyGate: replyGate{voteReplyGateOpened: never}}}
 	l.cmd = conn{link: l, triedAt: never}
 	l.pub = conn{link: l, triedAt: never, pubsub: true}
 	c.linked += l.connections()

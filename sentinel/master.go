@@ -84,6 +84,9 @@ type master struct {
 	disputed   time.Duration // since when a peer disputes our address in this config epoch; never (E-80)
 	badReplica string        // the last replica host that was no address, logged once
 
+	// syncStuckAt is when a group that is blocked or activating becomes a finding; 0 = it is neither.
+	syncStuckAt time.Duration
+
 	saved *conf.Master // as last given to Durable; nil = changed since
 
 	diskSwitchover diskSwitchover

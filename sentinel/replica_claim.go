@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/hello"
@@ -190,3 +191,17 @@ func (c *Core) isStranger(m *master, h *hello.Message, from *instance) bool {
 	// With nobody to ask, anybody who knows of a master is welcome.
 	return !m.sdown || c.usable(m) > 1
 }
+
+// noteReusedAddress checks whether an unrelated server runs at the address of a replaced one. Making it
+// a replica would erase its data, so the result outlasts a later shortage of replicas.
+func (c *Core) noteReusedAddress(r *replica) {
+	isUnrelated := r.stray() && !r.sharesGroupData() && (r.role == replication.Master || c.sourceOf(&r.instance) == bestcopy.Outside)
+	isReused := isUnrelated && (r.identity.isReused || c.isSurplus(r))
+	if isReused != r.identity.isReused {
+		r.identity.isReused = isReused
+		c.changeMaster(r.of)
+	}
+}
+
+// markReused records that an unrelated server is known to use the replica's address.
+func (id *identity) markReused() { id.isReused = true }

@@ -157,3 +157,6 @@ func (e explainer) startFailures() (reasons []status.Reason) {
 	}
 	return reasons
 }
+
+// noteSupervised records that a supervisor has registered the server.
+func (r *supervisorReport) noteSupervised() { r.supervised = true }

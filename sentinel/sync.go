@@ -135,7 +135,7 @@ func (c *Core) adoptRecord(m *master, record syncrep.Record) {
 	s.attendance.Adopt(&s.record, &record, c.now.Mono)
 	s.record, s.recordAt, s.changeNeeded, m.options.SyncRecord = record, c.now.Mono, false, record.String()
 	s.emptiedRunID = ""
-	m.failover.sync = syncAttempt{} // its offsets belong to the previous record
+	m.failover.sync.reset() // its offsets belong to the previous record
 	c.adoptEpoch(quorum.Epoch(record.Epoch), m)
 	c.changeMaster(m)
 	c.syncChanged(m)
@@ -440,3 +440,6 @@ func (m *master) refusesHolder(holder string) bool {
 
 // postponeRetry delays the next change of the record after a failed attempt.
 func (s *syncState) postponeRetry(now time.Duration) { s.retryAt = max(s.retryAt, now+syncRetry) }
+
+// noteSharedLogin records that a proxy uses this Sentinel's login.
+func (s *syncState) noteSharedLogin(now time.Duration) { s.sharedLoginUntil = now + leaseWant }

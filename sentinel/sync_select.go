@@ -398,3 +398,5 @@ func (c *Core) durabilityReply(i *instance, v resp.Value) {
 		m.sync.durableRunID = m.sync.askedRunID
 	}
 }
+
+func (a *syncAttempt) reset() { *a = syncAttempt{} }
