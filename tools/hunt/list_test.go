@@ -191,7 +191,7 @@ var defects = []defect{
 		{"sentinel/failover_state.go", "f.startedAt = c.now.Mono", ""},
 	}},
 	{name: "a start that cannot write its file votes at once", rule: "E-45", edits: []edit{
-		{"sentinel/durable_written.go", "c.votingSuspended.Until = c.now.Mono + suspensionSpan", "_ = 0"},
+		{"sentinel/durable_written.go", "c.votingSuspended.Until = c.now.Mono + disk.SuspensionSpan", "_ = disk.SuspensionSpan"},
 	}},
 	{name: "a start that cannot write its file stands by hand", rule: "E-45", first: 230, edits: []edit{
 		{"sentinel/failover_request.go", "case c.now.Mono < c.votingSuspended.Until:", "case false:"},
