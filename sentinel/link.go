@@ -9,6 +9,7 @@ import (
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/connerr"
+	"gosentinel/sentinel/internal/names"
 	"gosentinel/sentinel/internal/problems"
 )
 
@@ -89,7 +90,7 @@ type link struct {
 
 	interruptedAt time.Duration // when the server last closed a connection on which it was responding; never
 
-	search addressSearch
+	search names.Search
 
 	reach         reach.Watch
 	acksCheckedOn LinkID // the last command connection that has had a CheckAcks
@@ -428,7 +429,7 @@ func (c *Core) linkDown(in LinkDown) {
 	failedDial := !cn.pubsub && cn.state == connOpening
 	// Only the instance's own IP shows what is wrong with it (B-1128).
 	if cn.alternative {
-		in.Ours = in.Ours && l.search.localError
+		in.Ours = in.Ours && l.search.LocalError
 	} else {
 		// Before it is forgotten, and with it whether it had been up and had answered.
 		c.hearEnd(cn, in)

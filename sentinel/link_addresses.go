@@ -14,23 +14,6 @@ import (
 //
 // Rule: B-1128, B-1129.
 
-const (
-	// quickDial is the least time that an attempt gets while other IPs wait for their turn.
-	quickDial = 500 * time.Millisecond
-	// quickDialRoundTrips extends that on a slow network. It allows for a TLS handshake.
-	quickDialRoundTrips = 6
-)
-
-// addressSearch is the progress of a link through the IPs of its host name. A round tries the
-// instance's own IP and then each alternative.
-type addressSearch struct {
-	next       int    // 0 = the own IP, k = the k-th alternative
-	repeated   bool   // a whole round has failed
-	rechecked  bool   // the own IP was tried again after an alternative had connected
-	localError bool   // the last attempt at the own IP failed because of a local error
-	workedIP   string // the IP of the last established command connection
-}
-
 // noteAddresses updates the alias of i after a lookup, and remembers where i is connected.
 func (c *Core) noteAddresses(i *instance) {
 	i.noteReached()
@@ -65,7 +48,7 @@ func (c *Core) alternatives(l *link) []string {
 	}
 	// The host is up and the process is not. An unresponsive alternative would delay the rapid
 	// attempts that detect a restart (G-43, G-52).
-	restarting := i.kind == kindMaster && !i.sdown && l.refusals > 0 && l.search.workedIP == i.addr.IP
+	restarting := i.kind == kindMaster && !i.sdown && l.refusals > 0 && l.search.WorkedIP == i.addr.IP
 	if restarting {
 		return nil
 	}
@@ -111,37 +94,19 @@ func (c *Core) prepareDial(cn *conn, timeout time.Duration) (replication.Addr, t
 	if cn.pubsub {
 		return addr, timeout
 	}
-	others := c.alternatives(l)
-	if s.next > len(others) {
-		s.next = 0
-	}
-	if s.next > 0 {
+	ip, timeout := s.Attempt(addr.IP, c.alternatives(l), l.refusals > 0, l.rtt, timeout)
+	if ip != addr.IP {
 		cn.alternative = true
-		addr = replication.Addr{Host: addr.Host, IP: others[s.next-1], Port: addr.Port}
-	}
-	// The first round is quick, so that an unresponsive IP does not cause SDOWN. Later rounds allow
-	// for a slow server, except where its own IP has worked and now refuses.
-	ownRefuses := l.refusals > 0 && s.workedIP == l.users[0].addr.IP
-	quick := !s.repeated || cn.alternative && ownRefuses
-	if quick && len(others) > 0 {
-		timeout = min(timeout, max(quickDial, quickDialRoundTrips*l.rtt))
+		addr = replication.Addr{Host: addr.Host, IP: ip, Port: addr.Port}
 	}
 	return addr, timeout
 }
 
 // tryNextAddress continues the search after a failed attempt. Only a new round waits (B-111).
 func (c *Core) tryNextAddress(l *link, localError bool) {
-	s := &l.search
-	if s.next == 0 {
-		s.localError = localError
-	}
-	others := len(c.alternatives(l))
-	s.next++
-	if s.next <= others {
+	if l.search.Failed(len(c.alternatives(l)), localError) {
 		c.allowDialNow(&l.cmd)
-		return
 	}
-	s.next, s.repeated, s.rechecked = 0, others > 0, false
 }
 
 // endSearch handles an established command connection, and reports whether it is kept.
@@ -150,14 +115,12 @@ func (c *Core) endSearch(cn *conn) bool {
 	i, s := l.users[0], &l.search
 	// The host may just have come back on all its IPs. Where clients are given the IP, keep the
 	// one that they are known to reach.
-	mayHaveReturned := cn.alternative && s.workedIP == i.addr.IP && !s.rechecked
-	if mayHaveReturned && !c.announceHostnames {
-		*s = addressSearch{rechecked: true, workedIP: s.workedIP}
+	if cn.alternative && !c.announceHostnames && s.Recheck(i.addr.IP) {
 		c.closeConn(cn)
 		c.allowDialNow(cn)
 		return false
 	}
-	*s = addressSearch{workedIP: cn.ip}
+	s.Connected(cn.ip)
 	if cn.alternative {
 		cn.alternative = false
 		c.logLine(event.LevelNotice, "Cannot connect to "+replication.Join(i.addr.Host, i.addr.Port)+" at "+i.addr.IP+": using its address "+cn.ip)

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
+	"gosentinel/sentinel/internal/names"
 )
 
 const ownIP, otherIP = "10.0.0.1", "fd00::1"
@@ -25,7 +26,7 @@ func (w *wires) masterDial() Dial { return w.dials[w.to(6379, false)] }
 // Rule: B-1128.
 func TestAddressChangesOnlyAfterConnecting(t *testing.T) {
 	w, m := dualStack(t, named())
-	for _, timeout := range []time.Duration{quickDial, 5 * time.Second} {
+	for _, timeout := range []time.Duration{names.QuickDial, 5 * time.Second} {
 		for _, ip := range []string{ownIP, otherIP} {
 			require.Equal(t, ip, w.masterDial().Addr.IP)
 			require.Equal(t, timeout, w.masterDial().Timeout)

@@ -193,7 +193,7 @@ func (c *Core) renumber(l *link, ip string) {
 		return
 	}
 	c.setIP(l, ip)
-	l.search = addressSearch{}
+	l.search = names.Search{}
 	c.renewLink(l) // attempts at the old IP say nothing about the new one
 }
 
