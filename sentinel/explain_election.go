@@ -25,7 +25,7 @@ func (e explainer) start() (all []status.Reason) {
 	schedule := c.schedule(m)
 	r := status.Reason{Code: "place", OK: status.Neutral, Rule: "E-12", Data: facts("rank", c.rank(m), "penalty", schedule.Penalty, "slot_ms", c.slot(m)),
 		Text: fmt.Sprintf("this Sentinel starts an election %s: %s, %s (slow disk or no eligible replica), %s delay per rank",
-			c.startText(m), plural.Count(c.rank(m), "higher-ranked peer"), plural.Count(schedule.Penalty, "penalty rank"), status.Lasting(c.slot(m)))}
+			c.electionStart(m), plural.Count(c.rank(m), "higher-ranked peer"), plural.Count(schedule.Penalty, "penalty rank"), status.Lasting(c.slot(m)))}
 	r.Sub = e.holds(schedule)
 	if len(el.failed) > 0 {
 		var who []string

@@ -5,6 +5,7 @@ import (
 
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/connerr"
+	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/problems"
 	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
@@ -73,25 +74,28 @@ func (m *master) eachTLSFailure(found func(i *instance, cause string)) {
 	}
 }
 
-// withTLSCause adds the first TLS failure of a replica or peer to a sentence that would otherwise only say "down".
-func (c *Core) withTLSCause(m *master, sentence string) string {
-	first := ""
+// tlsFailures lists the servers and peers of m that TLS keeps unreachable.
+func (c *Core) tlsFailures(m *master) (failures []diagnose.TLSFailure) {
 	m.eachTLSFailure(func(i *instance, cause string) {
-		if first == "" && i != m.currentInstance() {
-			first = "; cannot connect to " + c.replicaName(i.addr) + ": " + cause
-		}
+		failures = append(failures, diagnose.TLSFailure{Address: c.replicaName(i.addr), Cause: cause, IsMaster: i == m.currentInstance()})
 	})
-	return sentence + first
+	return failures
 }
 
 // health gives the problems that PING replies do not show.
-func (e explainer) health() (reasons []status.Reason) {
-	if why := e.m.impairment(); why != nil && !e.m.sdown {
-		reasons = append(reasons, status.Reason{Code: "serving", OK: status.Bad, Text: why.String(), Rule: "O-32", Data: facts("loading", e.m.loading())})
+func (e explainer) health() []status.Reason {
+	return diagnose.ExplainHealth(e.m.impairment(), e.m.sdown, e.c.tlsFailures(e.m))
+}
+
+// downCause says why m is SDOWN.
+func (c *Core) downCause(m *master) string {
+	d := diagnose.DownMaster{
+		Silence: m.link.silence(c), DownAfter: m.downAfter, NeverReplied: m.link.neverReplied(),
+		DataLoss: m.unfitCause(), IsReplaced: m.seed.isReplaced, HasOtherNode: m.shard != nil && m.hasOtherNode(),
+		IsShutdownOverdue: m.shutdownDownTime() <= c.now.Mono, ShuttingDownFor: c.now.Mono - m.link.shutdown.seenAt,
+		IsReplica: m.isLinkedSeed(), MasterHost: m.info.MasterHost, MasterPort: m.info.MasterPort,
+		MayHaveRestarted: m.syncDownTime() != farAway, IsSynchronous: m.synchronous(), HasCurrentInfo: m.reportedOnThisConnection(),
 	}
-	e.m.eachTLSFailure(func(i *instance, cause string) {
-		address := e.c.replicaName(i.addr)
-		reasons = append(reasons, status.Reason{Code: "tls", OK: status.Bad, Text: "TLS keeps this Sentinel from using " + address, Data: facts("address", address, "cause", cause)})
-	})
-	return reasons
+	_, d.HostEvidence = c.hostEvidence(m)
+	return d.Cause()
 }

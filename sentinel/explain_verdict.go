@@ -1,12 +1,8 @@
 package sentinel
 
 import (
-	"cmp"
-	"fmt"
-
-	"gosentinel/internal/base/plural"
 	"gosentinel/quorum"
-	"gosentinel/sentinel/internal/refusal"
+	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/status"
 )
 
@@ -16,127 +12,120 @@ import (
 // Rule: O-31.
 func (c *Core) verdict(m *master) (status.Verdict, string) {
 	verdict, sentence := c.stateVerdict(m)
-	return verdict, c.withTLSCause(m, c.withRootCause(m, sentence))
+	return verdict, diagnose.WithTLSCause(c.withRootCause(m, sentence), c.tlsFailures(m))
 }
 
 func (c *Core) stateVerdict(m *master) (status.Verdict, string) {
-	switch f := &m.failover; {
-	case c.tilt:
-		return status.VerdictTilt, fmt.Sprintf("TILT for %s of %s: failure detection and failover are suspended", status.Lasting(c.now.Mono-c.tiltAt), status.Lasting(c.params.TiltPeriod))
-	case m.changesMembers():
-		return status.VerdictVoting, fmt.Sprintf("up; the Sentinels are agreeing on the members of the synchronous group in epoch %d", f.epoch)
-	case f.state >= stateReconfSlaves:
-		done, all := m.followers()
-		return status.VerdictReconfiguring, fmt.Sprintf("%s has been the master for %s; %d of %s reconfigured", c.replicaName(m.current()), status.Lasting(c.now.Mono-m.lastPromotion.at), done, plural.Count(all, "replica"))
-	case f.promoted != nil:
-		return status.VerdictPromoting, fmt.Sprintf("promoting %s in epoch %d", f.promoted.name, f.epoch)
-	case f.state >= stateSelectSlave:
-		return status.VerdictPromoting, fmt.Sprintf("selecting a replica in epoch %d", f.epoch)
-	case f.state == stateWaitStart:
-		voters := max(f.voters, m.voters())
-		return status.VerdictVoting, fmt.Sprintf("requesting votes in epoch %d: %d of %d, %d needed", f.epoch, m.votes(), voters, quorum.Need(voters, m.options.Quorum))
-	case m.disputed != never && m.stillDisputed():
-		return status.VerdictDisputed, fmt.Sprintf("Sentinels announce different masters for config epoch %d", m.configEpoch)
+	switch activity := c.activity(m); {
+	case activity.Phase != diagnose.PhaseIdle:
+		return activity.Verdict()
 	case m.odown:
-		return c.verdictOfOutage(m)
+		return c.outageFacts(m).Verdict()
 	case m.sdown:
-		return status.VerdictSuspected, fmt.Sprintf("SDOWN for %s; reported down by %d of %s, quorum is %d", status.Lasting(c.now.Mono-m.sdownSince), c.agreeing(m), plural.Count(m.voters(), "Sentinel"), m.options.Quorum)
+		return diagnose.Suspicion{Electorate: c.electorate(m), DownFor: c.now.Mono - m.sdownSince, Agreeing: c.agreeing(m)}.Verdict()
 	}
-	if why := cmp.Or(refusal.Text(m.impairment()), refusal.Text(c.unreachable(m)), c.syncImpairment(m)); why != "" {
-		return status.VerdictNotReady, why
-	}
-	if m.usesLeases() && c.usable(m) < quorum.Majority(m.voters()) {
-		return status.VerdictNotReady, "the proxies cannot write, and no failover is possible: " + c.notReady(m)
-	}
-	if why := c.notReady(m); why != "" {
-		return status.VerdictNotReady, "up; not ready to fail over: " + why
-	}
-	return status.VerdictReady, "up, ready to fail over to " + c.replicaName(c.decision(m).chosen().addr)
+	readiness := c.readiness(m)
+	return readiness.Verdict()
 }
 
-// verdictOfOutage says why there is no attempt of ours, though all agree that m is
-// down.
-func (c *Core) verdictOfOutage(m *master) (status.Verdict, string) {
-	down := "ODOWN for " + status.Lasting(c.now.Mono-m.odownSince) + "; "
-	now, usable, need := c.now.Mono, c.usable(m), quorum.Need(m.voters(), m.options.Quorum)
-	b, el := &m.ballot, &m.election
+func (c *Core) electorate(m *master) diagnose.Electorate {
+	return diagnose.Electorate{Voters: m.voters(), Usable: c.usable(m), Quorum: m.options.Quorum}
+}
+
+// activity returns what this Sentinel is doing about m.
+func (c *Core) activity(m *master) diagnose.Activity {
+	f := &m.failover
+	a := diagnose.Activity{Epoch: f.epoch}
 	switch {
-	case c.isHeldByMaintenance(m):
-		return status.VerdictMaintenance, down + refusal.Text(c.heldBy(m))
-	case c.heldBy(m) != nil:
-		return status.VerdictHeld, down + "failover blocked: " + refusal.Text(c.heldBy(m))
-	case usable < need:
-		return status.VerdictNoMajority, fmt.Sprintf("%s%d of %s usable, %d needed", down, usable, plural.Count(m.voters(), "Sentinel"), need)
-	case b.Unfinished(m.configEpoch) && b.Vote != c.self() && b.LockEnd(c.standing(m)) > now:
-		return status.VerdictYielded, fmt.Sprintf("%svoted for %s in epoch %d, vote lock expires in %s", down, c.candidateName(m, b.Vote), b.Epoch, status.Lasting(b.LockEnd(c.standing(m))-now))
-	case m.synchronous() && !c.anyEligible(m):
-		return status.VerdictNoReplica, down + "synchronous mode blocks the failover: " + c.syncFailoverBlocked(m).cause
-	case !c.anyEligible(m) && c.decision(m).Reason != "":
-		return status.VerdictNoReplica, down + "waiting: " + c.waitText(c.decision(m))
-	case !c.anyEligible(m):
-		return status.VerdictNoReplica, down + "no replica can be promoted: " + c.rejections(m)
-	case max(c.discoveryEnd(m), c.votingSuspended.Until) > now:
-		return status.VerdictDiscovering, fmt.Sprintf("%sthis Sentinel has just started and can start an election in %s", down, status.Lasting(max(c.discoveryEnd(m), c.votingSuspended.Until)-now))
-	case el.attempts > 0 && el.pauseUntil > now:
-		return status.VerdictPaused, fmt.Sprintf("%sthe last attempt failed; retrying in %s", down, status.Lasting(el.pauseUntil-now))
+	case c.tilt:
+		a.Phase, a.Elapsed, a.TiltPeriod = diagnose.PhaseTilt, c.now.Mono-c.tiltAt, c.params.TiltPeriod
+	case m.changesMembers():
+		a.Phase = diagnose.PhaseChangingMembers
+	case f.state >= stateReconfSlaves:
+		a.Phase, a.Server, a.Elapsed = diagnose.PhaseReconfiguring, c.replicaName(m.current()), c.now.Mono-m.lastPromotion.at
+		a.Reconfigured, a.Replicas = m.followers()
+	case f.promoted != nil:
+		a.Phase, a.Server = diagnose.PhasePromoting, f.promoted.name
+	case f.state >= stateSelectSlave:
+		a.Phase = diagnose.PhaseSelecting
+	case f.state == stateWaitStart:
+		a.Phase, a.Votes, a.Voters, a.Quorum = diagnose.PhaseVoting, m.votes(), max(f.voters, m.voters()), m.options.Quorum
+	case m.disputed != never && m.stillDisputed():
+		a.Phase, a.Epoch = diagnose.PhaseDisputed, m.configEpoch
 	}
-	return status.VerdictWaitingTurn, fmt.Sprintf("%sthis Sentinel starts an election %s, delayed by %s", down, c.startText(m), plural.Count(c.rank(m)+c.schedule(m).Penalty, "rank"))
+	return a
 }
 
-// startText says when an attempt of ours begins.
-func (c *Core) startText(m *master) string {
-	switch at := m.election.startAt; {
-	case at >= farAway: // a place in the order may have been added
-		return "when it is no longer blocked"
-	case at <= c.now.Mono:
-		return "now"
-	default:
-		return "in " + status.Lasting(at-c.now.Mono)
+// outageFacts gathers what can keep this Sentinel from starting an election while m is ODOWN.
+func (c *Core) outageFacts(m *master) *diagnose.Outage {
+	now := c.now.Mono
+	o := &diagnose.Outage{
+		Electorate: c.electorate(m), DownFor: now - m.odownSince,
+		Hold: c.heldBy(m), IsInMaintenance: c.isHeldByMaintenance(m), NoCandidate: c.noCandidate(m),
+		DiscoveryLeft: max(c.discoveryEnd(m), c.votingSuspended.Until, now) - now,
+		Start:         c.electionStart(m), Ranks: c.rank(m) + c.schedule(m).Penalty,
 	}
+	if b := &m.ballot; b.Unfinished(m.configEpoch) && b.Vote != c.self() {
+		o.VoteLockLeft, o.VotedFor, o.VoteEpoch = max(b.LockEnd(c.standing(m)), now)-now, c.candidateName(m, b.Vote), b.Epoch
+	}
+	if m.election.attempts > 0 {
+		o.RetryIn = max(m.election.pauseUntil, now) - now
+	}
+	return o
 }
 
-// notReady says why a failover could not succeed if m went down now, "" if it
-// could, as far as we see.
+// noCandidate says why no server of m can be promoted, or returns nil if one can.
+func (c *Core) noCandidate(m *master) *diagnose.NoCandidate {
+	switch {
+	case c.anyEligible(m):
+		return nil
+	case m.synchronous():
+		return &diagnose.NoCandidate{IsSynchronous: true, Detail: c.syncFailoverBlocked(m).Cause}
+	case c.decision(m).Reason != "":
+		return &diagnose.NoCandidate{IsWaiting: true, Detail: c.waitText(c.decision(m))}
+	}
+	return &diagnose.NoCandidate{Detail: c.rejections(m)}
+}
+
+// electionStart returns when this Sentinel starts its next election for m.
+func (c *Core) electionStart(m *master) diagnose.ElectionStart {
+	at := m.election.startAt // the delay of a rank may have been added to farAway
+	return diagnose.ElectionStart{IsBlocked: at >= farAway, In: max(at, c.now.Mono) - c.now.Mono}
+}
+
+// notReady says why a failover could not succeed if m went down now, or returns "".
+func (c *Core) notReady(m *master) string {
+	readiness := c.readiness(m)
+	return readiness.Obstacle()
+}
+
+// readiness runs for every overview, so it builds a text only for a condition that holds.
 //
 // Rule: O-32.
-func (c *Core) notReady(m *master) string {
-	usable, need := c.usable(m), quorum.Need(m.voters(), m.options.Quorum)
+func (c *Core) readiness(m *master) diagnose.Readiness {
 	now := c.now.Mono
-	switch {
-	case c.tilt:
-		return "TILT"
-	case m.impairment() != nil:
-		return refusal.Text(m.impairment())
-	case c.unreachable(m) != nil:
-		return refusal.Text(c.unreachable(m))
-	case c.syncImpairment(m) != "":
-		return c.syncImpairment(m)
-	case c.inMaintenance(m):
-		return c.maintenanceLeft(m).String()
-	case now < c.limitedUntil(m):
-		return refusal.Text(c.heldBy(m))
-	case usable < need:
-		return fmt.Sprintf("%d of %s usable, %d needed", usable, plural.Count(m.voters(), "Sentinel"), need)
-	case c.disk.Blocking && !c.disk.Failing:
-		return "a configuration file write has stalled"
-	case c.diskProblem() != "" && c.StrictDurability():
-		return "the configuration file cannot be written: " + c.diskProblem()
-	case usable-c.unsavedPeers(m) < need && c.StrictDurability():
-		return fmt.Sprintf("%s cannot save a vote", plural.Count(c.unsavedPeers(m), "other Sentinel"))
-	case c.lastEpoch(m) >= quorum.MaxEpoch:
-		return "the current epoch is at its maximum"
-	case c.votingSuspended.Until > now:
-		return "the configuration file could not be written at startup"
-	case c.discoveryEnd(m) > now:
-		return "peer discovery is in progress"
-	case c.syncRisk(m) != "":
-		return c.syncRisk(m)
-	case !c.someEligible(m):
-		return "no replica can be promoted: " + c.rejections(m)
-	case !c.enoughGood(m):
-		return fmt.Sprintf("%s, min-good-replicas is %d", plural.Count(c.goodReplicas(m), "good replica"), m.options.MinGoodReplicas)
+	r := diagnose.Readiness{
+		Electorate: c.electorate(m), IsTilted: c.tilt, Impairment: m.impairment(), Unreachable: c.unreachable(m),
+		Sync: c.syncReport(m), UsesLeases: m.usesLeases(),
+		IsDiskStalled: c.disk.Blocking && !c.disk.Failing, DiskProblem: c.diskProblem(), IsDurabilityStrict: c.StrictDurability(), UnsavedPeers: c.unsavedPeers(m),
+		LastEpoch: c.lastEpoch(m), IsVotingSuspended: c.votingSuspended.Until > now, IsDiscovering: c.discoveryEnd(m) > now,
 	}
-	return ""
+	r.AllProxiesRefuse = r.Sync != nil && m.fleet.AllRefuse(c.now.Mono)
+	switch {
+	case c.inMaintenance(m):
+		r.Hold = c.maintenanceLeft(m)
+	case now < c.limitedUntil(m):
+		r.Hold = c.heldBy(m)
+	}
+	if chosen := c.decision(m).chosen(); chosen != nil {
+		r.Candidate = c.replicaName(chosen.addr)
+	} else {
+		r.Rejections = c.rejections(m)
+	}
+	if !c.enoughGood(m) {
+		r.LacksGoodReplicas, r.GoodReplicas, r.MinGoodReplicas = true, c.goodReplicas(m), m.options.MinGoodReplicas
+	}
+	return r
 }
 
 // agreeing is how many see m down, ourselves included.

@@ -33,7 +33,7 @@ func (c *Core) findings(m *master) diagnose.List {
 		s.Peers[k] = c.peerFacts(p)
 	}
 	s.NewestRevision, s.HasAllRevisions = c.newestRevision(m)
-	c.findSync(m, c.appendTo(&s.SyncFindings))
+	c.findSync(m, &s.SyncFindings)
 	if hold := c.heldBy(m); m.odown {
 		s.Master.HeldBy = refusal.Text(hold)
 	}

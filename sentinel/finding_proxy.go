@@ -65,7 +65,7 @@ func (c *Core) hasJustSwitched(m *master) bool {
 func (c *Core) cannotServe(m *master) bool {
 	lacksMajority := m.usesLeases() && c.usable(m) < quorum.Majority(m.voters())
 	isRefusing := m.shard != nil && m.shard.of.member(m.currentInstance().addr).refusingSince != never
-	return m.sdown || lacksMajority || isRefusing || c.hasPausedWrites(m) || m.impairment() != nil || c.syncImpairment(m) != ""
+	return m.sdown || lacksMajority || isRefusing || c.hasPausedWrites(m) || m.impairment() != nil || c.isSyncImpaired(m)
 }
 
 func (c *Core) proxyDetails(m *master) (all []status.ProxyDetail) {

@@ -171,7 +171,7 @@ func (c *Core) whyNoLease(m *master, l *leases) refusal.Reason {
 		return refusal.LeaseDown
 	case c.awaitsRestartCheck(m):
 		return refusal.LeaseRestart
-	case c.syncWithheld(m) != "":
+	case c.syncWithheld(m) != syncrep.NotWithheld:
 		return refusal.LeaseSync
 	}
 	return nil

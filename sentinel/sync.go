@@ -1,16 +1,15 @@
 package sentinel
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"gosentinel/internal/base/plural"
 	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/diagnose"
 )
 
 // Synchronous mode (docs/spec/sync.md). This file keeps a master's record and decides when it
@@ -57,8 +56,8 @@ type syncState struct {
 
 	sharedLoginUntil time.Duration // until then, a proxy is taken to use this Sentinel's login
 
-	logged string        // the status that the log has
-	next   time.Duration // when stepSync is due
+	logged diagnose.SyncLogEntry // the status that the log has
+	next   time.Duration         // when stepSync is due
 }
 
 // synchronous reports whether m's failovers follow the rules of synchronous mode.
@@ -87,7 +86,7 @@ func (m *master) replacedInRecord() bool {
 func (c *Core) stepSync(m *master) {
 	s := &m.sync
 	c.reviewForgotten(m)
-	if s.next = farAway; m.shard != nil || !m.wantsSync() && s.logged == "" && !m.peerWantsSync() {
+	if s.next = farAway; m.shard != nil || !m.wantsSync() && !s.logged.IsOn && !m.peerWantsSync() {
 		return
 	}
 	if target := c.syncTarget(m); target != s.target {
@@ -395,36 +394,28 @@ func (c *Core) joinsImmediately(m *master, r *replica) bool {
 	return m.awaitsRole(&r.info) && m.followedBy(r) == nil && r.runID != r.followedAs && c.confirmed(m)
 }
 
-// refuseSyncSetting says why SENTINEL SET must not ask for k replicas, or returns "".
+// checkSyncSetting returns the error reply if SENTINEL SET must not raise sync-replicas to k.
 //
 // Rule: SY-1.
-func (c *Core) refuseSyncSetting(m *master, k int) string {
-	promotable := 0
+func (c *Core) checkSyncSetting(m *master, k int) error {
+	setting := diagnose.SyncSetting{Master: m.name, Wanted: k, IsClusterNode: m.isNode(), Peer: c.describeUnsupportedPeer(m)}
 	for _, r := range m.replicas {
-		if r.info.Priority != 0 && c.candidacy(r) != notPreferred {
-			promotable++
+		if c.mayJoin(&r.instance) {
+			setting.Promotable++
 		}
 	}
-	const prefix = "ERR Cannot enable synchronous mode: "
-	switch p := c.unsupportedSyncPeer(m); {
-	case m.isNode():
-		return prefix + "the master is a Redis Cluster node"
-	case p != nil:
-		return prefix + c.syncPeerProblem(p)
-	case k > promotable:
-		return prefix + fmt.Sprintf("sync-replicas is %d, but '%s' has %s", k, m.name, plural.Count(promotable, "promotable replica"))
-	case !m.synchronous() && c.missingPermission(m) != "":
-		return prefix + c.missingPermission(m)
+	if !m.synchronous() {
+		setting.Unfit, setting.BarrierDenied = c.unfitServer(m, c.mayJoin), c.serverDenyingBarrier(m)
 	}
-	return ""
+	return setting.Check()
 }
 
 // applySyncSetting follows a SENTINEL SET of sync-replicas, or undoes it and returns the error.
 func (c *Core) applySyncSetting(m *master, before int) string {
 	k := m.options.SyncReplicas
-	if why := c.refuseSyncSetting(m, k); k > max(before, m.sync.record.Replicas) && why != "" {
+	if err := c.checkSyncSetting(m, k); k > max(before, m.sync.record.Replicas) && err != nil {
 		m.options.SyncReplicas = before
-		return why
+		return err.Error()
 	}
 	m.sync.lowered = k < max(before, m.sync.record.Replicas)
 	c.syncChanged(m)

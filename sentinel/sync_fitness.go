@@ -1,13 +1,13 @@
 package sentinel
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
 	"gosentinel/conf"
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/problems"
 )
 
@@ -32,17 +32,6 @@ type fitness struct {
 	killDenied    bool
 	barrierDenied bool   // tested only before SENTINEL SET turns the mode on
 	earlyFlush    string // its repl-diskless-load, if that deletes the data before a snapshot has arrived
-}
-
-// problem completes a sentence that starts with the server's name, or returns "".
-func (f *fitness) problem() string {
-	switch {
-	case f.killDenied:
-		return "denies CLIENT KILL to the Sentinels; grant +client|kill to their user"
-	case f.earlyFlush != "":
-		return "has repl-diskless-load " + f.earlyFlush + ", which deletes its data before a snapshot has arrived; set it to disabled"
-	}
-	return ""
 }
 
 // testServers repeats the tests that are due while the mode is on or set.
@@ -117,15 +106,15 @@ func earlyFlush(setting []resp.Value) string {
 	return ""
 }
 
-// unfitServer describes the first server that fails a test and that counts, or returns "".
-func (c *Core) unfitServer(m *master, counts func(*instance) bool) (text string) {
+// unfitServer returns the first server that fails a test and that counts, or nil.
+func (c *Core) unfitServer(m *master, counts func(*instance) bool) (unfit *diagnose.UnfitServer) {
 	m.eachServer(func(i *instance) {
-		problem := i.process.fitness.problem()
-		if text == "" && problem != "" && counts(i) {
-			text = c.replicaName(i.addr) + " " + problem
+		f := &i.process.fitness
+		if unfit == nil && (f.killDenied || f.earlyFlush != "") && counts(i) {
+			unfit = &diagnose.UnfitServer{Address: c.replicaName(i.addr), IsKillDenied: f.killDenied, EarlyFlush: f.earlyFlush}
 		}
 	})
-	return text
+	return unfit
 }
 
 // mayJoin reports whether i is the master or a replica that the operator wants as a member.
@@ -133,16 +122,15 @@ func (c *Core) mayJoin(i *instance) bool {
 	return i.replica == nil || i.info.Priority != 0 && c.candidacy(i.replica) != notPreferred
 }
 
-// missingPermission says what keeps the mode from working with this Sentinel's login, or returns "".
-func (c *Core) missingPermission(m *master) string {
-	var denial string
+// serverDenyingBarrier returns the address of the first possible member that denies this Sentinel's login
+// the commands with which a proxy confirms writes, or "".
+func (c *Core) serverDenyingBarrier(m *master) (address string) {
 	m.eachServer(func(i *instance) {
-		if i.process.fitness.barrierDenied && c.mayJoin(i) && denial == "" {
-			denial = c.replicaName(i.addr) + " denies WAIT or PUBLISH to the Sentinels' user, with which an embedded proxy confirms commands; " +
-				"grant +wait +publish &" + syncrep.Channel
+		if address == "" && i.process.fitness.barrierDenied && c.mayJoin(i) {
+			address = c.replicaName(i.addr)
 		}
 	})
-	return cmp.Or(c.unfitServer(m, c.mayJoin), denial)
+	return address
 }
 
 // pendingSet is a SENTINEL SET that turns the mode on and waits for the tests. Once the setting is

@@ -8,7 +8,7 @@ import (
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
-	"gosentinel/replication"
+	"gosentinel/sentinel/internal/diagnose"
 )
 
 const (
@@ -197,15 +197,13 @@ func (c *Core) unsupportedSyncPeer(m *master) *peer {
 	return nil
 }
 
-func (c *Core) syncPeerProblem(p *peer) string {
-	name := "Sentinel " + replication.Join(p.addr.Shown(c.announceHostnames), p.addr.Port)
-	switch {
-	case !p.lacksSync():
-		return name + " refuses SENTINEL SYNC; grant +sentinel|sync to the sentinel-user"
-	case p.link.isGosentinel:
-		return name + " runs a gosentinel version without synchronous mode; upgrade it"
+// describeUnsupportedPeer returns the facts about unsupportedSyncPeer, or nil if there is none.
+func (c *Core) describeUnsupportedPeer(m *master) *diagnose.UnsupportedPeer {
+	p := c.unsupportedSyncPeer(m)
+	if p == nil {
+		return nil
 	}
-	return name + " is not gosentinel; replace it"
+	return &diagnose.UnsupportedPeer{Address: c.replicaName(p.addr), IsDenied: !p.lacksSync(), IsGosentinel: p.link.isGosentinel}
 }
 
 // mayVoteUnderRecord reports whether the candidate p, which may be nil, knows m's record.

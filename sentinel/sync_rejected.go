@@ -19,10 +19,6 @@ import (
 // Rule: SY-19, SY-29.
 
 const (
-	textRejecting = "Its log names the commands. Give it the master's databases, modules and renamed commands, then restart it"
-	textRepair    = "If too few other replicas are in sync, the Sentinels force a full sync, except in maintenance mode or while such a member is down. " +
-		"If this repeats, they wait up to 5 minutes each time. The replica's log names the commands: stop the client that causes them, or give the replica the master's databases, modules and renamed commands and restart it"
-
 	// repairDelay is how long a Sentinel must have led a repair before it starts it. A peer with a lower
 	// run ID needs one INFO period to select the same replica, and one noticePeriod to report that.
 	repairDelay = 3 * time.Second
@@ -153,14 +149,6 @@ func (m *master) rejectingMember() *replica {
 		return nil
 	}
 	return m.replicas[k]
-}
-
-// rejectionAdvice says what ends r's exclusion from the group.
-func (r *replica) rejectionAdvice() string {
-	if r.process.doubt.rejections.stoppedGroup || r.of.sync.isMember(r.addr) {
-		return textRepair
-	}
-	return textRejecting
 }
 
 // repairRejecting selects the next repair, and starts it if this Sentinel leads it. It needs no

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/diagnose"
 )
 
 // The leader's part of synchronous mode. Proxies acknowledge nothing from the election on (P-23),
@@ -287,50 +287,25 @@ func (c *Core) syncMaySucceed(m *master) bool {
 }
 
 func (c *Core) logSyncChoice(m *master, d *decision) {
-	a, name := &d.sync.Assessment, c.replicaName(d.chosen().addr)
-	claim, caveat := "has the most recent data", ""
-	if d.sync.Estimate {
-		claim, caveat = "probably has the most recent data", "; "+bestcopy.TextEstimate
+	f, chosen := &m.failover, d.chosen()
+	p := diagnose.SyncPromotion{
+		Master: m.name, Server: c.replicaName(chosen.addr), Members: d.syncMembers(), IsEstimate: d.sync.Estimate, HasAOF: chosen.info.AOFSize != 0,
+		SkippedElection: f.forced, IsWaitOver: !f.want.force && c.syncWaitIsOver(m),
 	}
-	switch m.failover.sync.basis {
+	switch f.sync.basis {
 	case syncrep.Forced:
-		why := c.syncShortfall(m, a)
-		if m.failover.forced {
-			why = "the other Sentinels have not voted, so proxies may still be writing to the master"
-		}
-		m.noteRisk(d.chosen().addr, why)
-		cause := "with FORCE"
-		if !m.failover.want.force && c.syncWaitIsOver(m) {
-			cause = "after wait-for-best-copy"
-		}
-		c.logCoded(event.LevelWarning, event.Event{Code: event.LogSyncLossAccepted, Master: m.name, Epoch: uint64(m.failover.epoch)},
-			fmt.Sprintf("Failover of '%s' %s promotes %s, and acknowledged writes may be lost: %s", m.name, cause, name, why+caveat))
+		risk, line := p.Forced()
+		m.noteRisk(chosen.addr, risk)
+		c.logCoded(event.LevelWarning, event.Event{Code: event.LogSyncLossAccepted, Master: m.name, Epoch: uint64(f.epoch)}, line)
 	case syncrep.ColdStart:
-		which := "All members"
-		missing := m.sync.record.Unreachable(a)
-		restarted := len(a.Reports) - a.Valid - len(missing)
-		if restarted < len(a.Reports) {
-			which = fmt.Sprintf("%d of the %d members", restarted, len(a.Reports))
+		risk, line := p.ColdStart()
+		if risk != "" {
+			m.noteRisk(chosen.addr, risk)
 		}
-		if len(missing) > 0 {
-			claim += " of those that respond"
-			caveat += ". " + missingMembersLoss(missing)
-			m.noteRisk(d.chosen().addr, "all members had restarted. "+missingMembersLoss(missing))
-		} else if d.chosen().info.AOFSize == 0 {
-			// An append-only file lacks at most two seconds of writes.
-			m.noteRisk(d.chosen().addr, "all members had restarted, and it has no append-only file, so it lacks the writes after its last snapshot")
-		}
-		c.logCoded(event.LevelWarning, event.Event{Code: event.LogSyncColdStart, Master: m.name, Epoch: uint64(m.failover.epoch)},
-			fmt.Sprintf("%s of '%s' have restarted. Promoting %s, which %s; writes that it lacks are lost%s", which, m.name, name, claim, caveat))
+		c.logCoded(event.LevelWarning, event.Event{Code: event.LogSyncColdStart, Master: m.name, Epoch: uint64(f.epoch)}, line)
 	case syncrep.DurableMaster:
-		c.logLine(event.LevelWarning, fmt.Sprintf("Master %s of '%s' has restarted with appendfsync always, so it has every acknowledged write", name, m.name))
+		c.logLine(event.LevelWarning, fmt.Sprintf("Master %s of '%s' has restarted with appendfsync always, so it has every acknowledged write", p.Server, m.name))
 	}
-}
-
-// missingMembersLoss describes the risk of a cold start without some members.
-func missingMembersLoss(missing []string) string {
-	return strings.Join(missing, ", ") + " did not return within failover-timeout, so acknowledged writes that were saved only there may be lost: " +
-		"normally at most the last two seconds with appendfsync everysec"
 }
 
 // verifyPromotion checks the INFO that shows the chosen server as a master.

@@ -1,49 +1,26 @@
 package sentinel
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
-	"gosentinel/internal/base/plural"
-	"gosentinel/internal/rules/health"
-	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/internal/wire/resp"
-	"gosentinel/internal/wire/syntax"
 	"gosentinel/quorum"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/problems"
 	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
 )
 
-// blockage says what a group is waiting for. The zero value means that it is not waiting.
-type blockage struct {
-	cause string
-	// alternative is the command that accepts a loss instead of waiting for a server, or "". Replies and log lines
-	// have it. Findings and explanations do not, because the diagnosis suggests it only where that is safe.
-	alternative string
-	// isFromInfo says that the only evidence is the master's last INFO.
-	isFromInfo bool
-}
-
 // syncSettleTime is how long after a new record the master's INFO may still lack its members.
 const syncSettleTime = 2 * syncRetry
 
-func (b blockage) String() string {
-	if b.alternative == "" {
-		return b.cause
-	}
-	return b.cause + ", or run " + b.alternative
-}
-
-func reasonWithAlternative(s *status.SyncStatus) string {
-	return blockage{cause: s.Reason, alternative: s.Alternative}.String()
-}
-
+// syncStatus returns this Sentinel's view of m's synchronous mode.
+//
+// Rule: SY-14.
 func (c *Core) syncStatus(m *master) status.SyncStatus {
 	record := &m.sync.record
 	s := status.SyncStatus{State: status.SyncOff, Setting: m.options.SyncReplicas}
@@ -51,57 +28,43 @@ func (c *Core) syncStatus(m *master) status.SyncStatus {
 		return s
 	}
 	if !record.On() {
-		s.State, s.Reason = status.SyncActivating, c.syncWithheld(m)
+		s.State, s.Reason = status.SyncActivating, c.withheldLeases(m).String()
 		return s
 	}
 	servers := c.syncServers(m, never)
-	a := record.Assess(servers)
-	s.State, s.Replicas, s.Quorum, s.Epoch = status.SyncBlocked, record.Replicas, record.Quorum(), record.Epoch
-	for k, member := range record.Members {
-		s.Members = append(s.Members, status.SyncMember{member.Name(), member.RunID, a.Reports[k].Standing.String(), a.Reports[k].Offset})
-	}
-	blocked := c.syncBlocked(m, servers)
+	members := diagnose.SyncMembers{Record: record, Assessment: record.Assess(servers)}
+	s.Replicas, s.Quorum, s.Epoch, s.Members = record.Replicas, record.Quorum(), record.Epoch, members.List()
+	blockage := c.syncBlockage(m, servers)
 	// The replicas connect to a new master within moments, but its INFO is read only once a second.
 	isNewRecord := m.sync.recordAt > m.monitoredSince // unlike one that was loaded at the start
-	if blocked.isFromInfo && isNewRecord && c.now.Mono < m.sync.recordAt+syncSettleTime {
-		s.State, s.Reason, s.IsSettling = status.SyncActivating, "the members have just changed, and the master has not reported them online yet", true
+	if blockage.IsFromInfo() && isNewRecord && c.now.Mono < m.sync.recordAt+syncSettleTime {
+		s.State, s.Reason, s.IsSettling = status.SyncActivating, diagnose.SyncSettling, true
 		return s
 	}
-	if blocked.cause != "" {
-		s.Reason, s.Alternative = blocked.cause, blocked.alternative
+	if blockage != syncrep.NotBlocked {
+		wait := c.describeBlockage(m, blockage)
+		s.State, s.Reason, s.Alternative = status.SyncBlocked, wait.Cause, wait.Alternative
 		return s
 	}
 	if s.State = status.SyncActive; c.enforcingSentinels(m) < quorum.Majority(m.voters()) {
-		s.State, s.Reason = status.SyncActivating, "a majority of the Sentinels has not confirmed the mode yet"
+		s.State, s.Reason = status.SyncActivating, diagnose.SyncUnconfirmed
 	}
-	s.Risk, s.Refusal = c.riskOfFailure(m, &a), m.fleet.Refusal(c.now.Mono)
-	if absent := c.lostSpare(m, s.Members); absent != nil && s.Risk == "" {
-		s.Risk = "the loss of one more server would stop the group, because " + absent.name + " is not a working member"
-		s.NoSpare = true
-	}
+	s.Risk, s.NoSpare = c.syncRisk(m, members, s.Members)
+	s.Refusal = m.fleet.Refusal(c.now.Mono)
 	return s
 }
 
-// riskOfFailure says what is wrong with the members of a group that accepts writes, or returns "".
-func (c *Core) riskOfFailure(m *master, a *syncrep.Assessment) string {
-	const loss = "a failover could lose writes, because "
-	record := &m.sync.record
-	missing := missingMembers(record, a, 1)
-	unfit := c.unfitServer(m, func(i *instance) bool { return m.sync.isMember(i.addr) })
-	twin := record.Twin(&m.info)
-	barred := slices.IndexFunc(m.replicas, func(r *replica) bool { return record.HasProcess(r.runID) && c.candidacy(r) == notPreferred })
-	switch {
-	case record.Quorum() > len(record.Members)-1-len(missing):
-		return "a failover would be blocked, because " + strings.Join(missing, ", ")
-	case unfit != "":
-		return loss + "member " + unfit
-	case twin != nil:
-		return loss + "the master lists several replicas as " + twin.Name() + "; give each its own replica-announce-ip or replica-announce-port"
-	case barred >= 0:
-		return "a failover could be blocked, because member " + m.replicas[barred].name + " confirms writes but is never promoted. " +
-			"It leaves once all Sentinels have that candidate setting and enough other replicas are in sync"
+// syncRisk says what is wrong with the members of a group that accepts writes, or returns "".
+func (c *Core) syncRisk(m *master, members diagnose.SyncMembers, listed []status.SyncMember) (risk string, isOnlySpare bool) {
+	risks := diagnose.SyncRisks{Members: members, MasterInfo: &m.info, Unfit: c.unfitServer(m, func(i *instance) bool { return m.sync.isMember(i.addr) })}
+	isNeverPromoted := func(r *replica) bool { return members.Record.HasProcess(r.runID) && c.candidacy(r) == notPreferred }
+	if k := slices.IndexFunc(m.replicas, isNeverPromoted); k >= 0 {
+		risks.NeverPromoted = m.replicas[k].name
 	}
-	return ""
+	if absent := c.lostSpare(m, listed); absent != nil {
+		risks.LostSpare = absent.name
+	}
+	return risks.Worst()
 }
 
 func (c *Core) enforcingSentinels(m *master) (n int) {
@@ -116,210 +79,126 @@ func (c *Core) enforcingSentinels(m *master) (n int) {
 	return n
 }
 
-// syncWithheld says why the mode keeps this Sentinel from granting leases, or returns "".
+// syncWithheld returns the reason why the mode keeps this Sentinel from granting leases.
 //
 // Rule: SY-1, SY-7.
-func (c *Core) syncWithheld(m *master) string {
-	if !m.wantsSync() {
-		return ""
-	}
-	record, k := &m.sync.record, max(m.sync.target, m.options.SyncReplicas)
-	switch p := c.unsupportedSyncPeer(m); {
-	case p != nil:
-		return c.syncPeerProblem(p)
+func (c *Core) syncWithheld(m *master) syncrep.Withheld {
+	switch {
+	case !m.wantsSync():
+		return syncrep.NotWithheld
+	case c.unsupportedSyncPeer(m) != nil:
+		return syncrep.WithheldUnsupportedPeer
 	case m.isNode():
-		return "the master is a Redis Cluster node, which synchronous mode does not support"
-	case k > record.Replicas:
-		return c.whyNotRaised(m, k)
+		return syncrep.WithheldClusterNode
+	case m.wantedSyncReplicas() > m.sync.record.Replicas:
+		return syncrep.WithheldTooFewReplicas
 	case !m.hasCurrentRecord():
-		return "the Sentinels are agreeing on the members"
+		return syncrep.WithheldOutdatedRecord
+	case m.rejectingMember() != nil:
+		return syncrep.WithheldRejectingMember
+	case c.olderMember(m) != nil:
+		return syncrep.WithheldOlderMember
 	}
-	rejecting := m.rejectingMember()
-	if rejecting != nil {
-		return "member " + rejecting.name + " " + syncrep.Rejecting.Describe() + ", so it confirms no writes. " + textRepair
-	}
-	older := c.olderMember(m)
-	if older != nil {
-		return fmt.Sprintf("member %s runs %s and would skip commands of the newer master. Upgrade it, unless enough other replicas are in sync for it to leave",
-			c.replicaName(older.addr), older.process.version)
-	}
-	return ""
+	return syncrep.NotWithheld
 }
 
-// whyNotRaised says why m has no record with k replicas yet.
-func (c *Core) whyNotRaised(m *master, k int) string {
-	servers := c.syncServers(m, never)
-	unfit := c.unfitServer(m, func(i *instance) bool { return i.process.fitness.killDenied && c.mayJoin(i) })
-	if !m.mayKeepMaster(&servers[0]) {
-		return cmp.Or(unfit, "the master is not available")
+func (m *master) wantedSyncReplicas() int { return max(m.sync.target, m.options.SyncReplicas) }
+
+// withheldLeases adds to syncWithheld the facts that describe its reason.
+func (c *Core) withheldLeases(m *master) diagnose.WithheldLeases {
+	w := diagnose.WithheldLeases{Reason: c.syncWithheld(m), Wanted: m.wantedSyncReplicas()}
+	switch w.Reason {
+	case syncrep.WithheldUnsupportedPeer:
+		w.Peer = c.describeUnsupportedPeer(m)
+	case syncrep.WithheldTooFewReplicas:
+		servers := c.syncServers(m, never)
+		w.Unfit = c.unfitServer(m, func(i *instance) bool { return i.process.fitness.killDenied && c.mayJoin(i) })
+		if w.IsMasterAvailable = m.mayKeepMaster(&servers[0]); w.IsMasterAvailable {
+			next := m.sync.record.Propose(w.Wanted, servers, m.sync.forgotten)
+			w.InSync = next.Holders(servers, 0)
+		}
+	case syncrep.WithheldRejectingMember:
+		w.Member = m.rejectingMember().name
+	case syncrep.WithheldOlderMember:
+		older := c.olderMember(m)
+		w.Member, w.Version = c.replicaName(older.addr), older.process.version
 	}
-	next := m.sync.record.Propose(k, servers, m.sync.forgotten)
-	inSync := next.Holders(servers, 0)
-	if inSync < k {
-		return cmp.Or(unfit, fmt.Sprintf("sync-replicas is %d, but the master has %s in sync", k, plural.Count(inSync, "promotable replica")))
-	}
-	return "the Sentinels are agreeing on the members"
+	return w
 }
 
-// syncBlocked says why a group in synchronous mode accepts no writes.
-func (c *Core) syncBlocked(m *master, servers []syncrep.Server) blockage {
-	record := &m.sync.record
-	if need := quorum.Need(m.voters(), m.options.Quorum); c.usable(m) < need {
-		return blockage{cause: fmt.Sprintf("only %d of %s respond, and %d are needed", c.usable(m), plural.Count(m.voters(), "Sentinel"), need)}
+// syncBlockage returns the reason why a group in synchronous mode accepts no writes.
+func (c *Core) syncBlockage(m *master, servers []syncrep.Server) syncrep.Blockage {
+	return m.sync.record.Blockage(syncrep.GroupState{
+		CanElect: c.usable(m) >= quorum.Need(m.voters(), m.options.Quorum), IsPartitioned: c.isPartitionedFromMaster(m), IsMasterDown: m.sdown,
+		Withheld: c.syncWithheld(m), HasAttempt: m.failover.state != stateNone, MasterInfo: &m.info, IsInfoCurrent: servers[0].Info != nil,
+	})
+}
+
+func (c *Core) describeBlockage(m *master, blockage syncrep.Blockage) diagnose.SyncWait {
+	g := diagnose.BlockedGroup{Blockage: blockage, Electorate: c.electorate(m), Online: m.sync.record.Online(&m.info), Replicas: m.sync.record.Replicas}
+	switch blockage {
+	case syncrep.BlockedLeasesWithheld:
+		g.Withheld = c.withheldLeases(m)
+	case syncrep.BlockedMasterDown:
+		g.IsPromoting = m.failover.state == stateWaitPromotion || (c.awaitsLeader(m) && c.lockExtension(m) > 0)
+		g.Failover, g.Hold = c.syncFailoverBlocked(m), c.heldBy(m)
 	}
-	if c.isPartitionedFromMaster(m) {
-		return blockage{cause: "this Sentinel cannot reach the master, but a peer can, so other hosts may be serving. Check the network"}
-	}
-	if m.sdown {
-		// A server that is being promoted may not reply, which is no reason to suggest FORCE.
-		promoting := m.failover.state == stateWaitPromotion || (c.awaitsLeader(m) && c.lockExtension(m) > 0)
-		if b := c.syncFailoverBlocked(m); b.cause != "" && !promoting {
-			return blockage{cause: "the master is down, and the failover is blocked: " + b.cause, alternative: b.alternative}
-		}
-		if why := c.heldBy(m); why != nil {
-			return blockage{cause: "the master is down, and the failover is on hold: " + why.String()}
-		}
-		return blockage{cause: "the master is down"}
-	}
-	if why := c.syncWithheld(m); why != "" || m.failover.state != stateNone {
-		return blockage{cause: why}
-	}
-	// The last INFO under this record still counts if the master has stopped replying, because that cannot end a blockage.
-	if servers[0].Info == nil && !record.Serves(&m.info) {
-		return blockage{}
-	}
-	if !record.Serves(&m.info) {
-		return blockage{cause: "the master's role or replication ID has changed, and its replicas have not followed yet", isFromInfo: true}
-	}
-	if n := record.Online(&m.info); n < record.Replicas {
-		return blockage{cause: fmt.Sprintf("the master has %s online, and a write needs %d", plural.Count(n, "member replica"), record.Replicas), isFromInfo: true}
-	}
-	return blockage{}
+	return g.Wait()
 }
 
 // syncFailoverBlocked says what a failover is waiting for.
 //
 // Rule: SY-5.
-func (c *Core) syncFailoverBlocked(m *master) blockage {
+func (c *Core) syncFailoverBlocked(m *master) diagnose.SyncWait {
 	d := c.automaticDecision(m)
 	if !m.synchronous() || c.syncCanPromote(d) {
-		return blockage{}
+		return diagnose.SyncWait{}
 	}
-	force := "SENTINEL FAILOVER " + syntax.RedisWord(m.name) + " FORCE to accept the loss of acknowledged writes"
-	a, awaited := d.sync.Assessment, d.server(d.sync.Awaited)
-	switch {
-	case awaited == nil:
-	case membership.Preparing(&awaited.info), awaited.info.RewritingAOF:
-		return blockage{cause: c.replicaName(awaited.addr) + " has the best copy, and is promoted once it has written its append-only file"}
-	case awaited.replica != nil:
-		return blockage{cause: awaited.name + " has the most recent data after the restart, but cannot be promoted: " + d.of(awaited.replica).Rejection + ". Correct that", alternative: force}
+	f := diagnose.BlockedFailover{
+		Master: m.name, Record: &m.sync.record, Choice: d.sync,
+		FailoverTimeout: m.failoverTimeout, WaitsForBestCopy: m.options.WaitForBestCopy.Set, IsImporting: c.isImporting(m),
 	}
-	loading := c.loadingMembers(m, &a)
-	if len(loading) > 0 {
-		return blockage{cause: strings.Join(loading, ", ") + ". The Sentinels compare the copies when loading ends"}
-	}
-	failing := m.memberWithError(&a)
-	if failing != nil {
-		return blockage{cause: fmt.Sprintf("%s replies to PING with %s. Correct that first", c.replicaName(failing.addr), failing.link.pingError)}
-	}
-	if d.sync.IntactFiles && !m.options.WaitForBestCopy.Set {
-		return blockage{cause: c.syncShortfall(m, &a) + ". Enough members have loaded intact append-only files, so the cold start continues automatically after failover-timeout (" +
-			status.Lasting(m.failoverTimeout) + "). Wait for that, or bring a missing member back"}
-	}
-	if d.sync.AwaitsFormerMember {
-		return blockage{cause: "all members have restarted without data, and a former member that is down or loading may still have it. Bring that server back", alternative: force}
-	}
-	mayReturn := func(r syncrep.Report) bool { return r.Standing == syncrep.Unreachable || r.Standing == syncrep.Loading }
-	if slices.ContainsFunc(a.Reports, mayReturn) {
-		return blockage{cause: c.syncShortfall(m, &a) + ". Bring a missing member back", alternative: force}
-	}
-	if c.isImporting(m) {
-		return blockage{cause: "an import or a restore is replacing the data. Let it finish, or repeat its command"}
-	}
-	return blockage{cause: c.syncShortfall(m, &a) + ". All members respond, so waiting does not help. " + c.forceAdvice(m)}
-}
-
-// loadingMembers describes the progress of each member that is loading its data.
-func (c *Core) loadingMembers(m *master, a *syncrep.Assessment) (texts []string) {
-	// Each change of the text is logged.
-	const stepPercent = 10
-	for _, report := range a.Reports {
-		if report.Standing == syncrep.Loading {
-			i := m.syncInstance(report.Server)
-			percent := health.LoadedPercent(i.infoText) / stepPercent * stepPercent
-			texts = append(texts, fmt.Sprintf("%s is loading its data (%d%%)", c.replicaName(i.addr), percent))
+	m.eachServer(func(i *instance) {
+		server := diagnose.SyncServer{Address: c.replicaName(i.addr), Info: &i.info, InfoText: i.infoText}
+		if i.connected() {
+			server.PingError = i.link.pingError
 		}
+		f.Servers = append(f.Servers, server)
+	})
+	if awaited := d.server(d.sync.Awaited); awaited != nil && awaited.replica != nil {
+		f.AwaitedName, f.AwaitedRejection = awaited.name, d.of(awaited.replica).Rejection
 	}
-	return texts
+	if forced := c.manualDecision(m, &failoverRequest{force: true}).chosen(); forced != nil {
+		f.Forced = c.replicaName(forced.addr)
+	}
+	return f.Wait()
 }
 
-// memberWithError returns a member that is connected but replies to PING with an error, or nil.
-// It still has its data, so accepting a loss would be the wrong advice.
-func (m *master) memberWithError(a *syncrep.Assessment) *instance {
-	for _, report := range a.Reports {
-		i := m.syncInstance(report.Server)
-		if i != nil && i.connected() && i.link.pingError != "" {
-			return i
-		}
-	}
-	return nil
-}
-
-// forceAdvice says what FORCE would do.
-func (c *Core) forceAdvice(m *master) string {
-	chosen := c.manualDecision(m, &failoverRequest{force: true}).chosen()
-	if chosen == nil {
-		return "No server may be promoted, even with FORCE"
-	}
-	return fmt.Sprintf("SENTINEL FAILOVER %s FORCE promotes %s, and discards any acknowledged write that it lacks", syntax.RedisWord(m.name), c.replicaName(chosen.addr))
-}
-
-func (c *Core) syncShortfall(m *master, a *syncrep.Assessment) string {
-	record := &m.sync.record
-	if a.Required >= 0 {
-		return "no member that has every acknowledged write may be promoted"
-	}
-	return fmt.Sprintf("%d of %s must report their data, and %d can: %s", record.Quorum(), plural.Count(len(record.Members), "member"), a.Valid,
-		strings.Join(missingMembers(record, a, 0), ", "))
-}
-
-// missingMembers describes the members from an index on that are not valid.
-func missingMembers(record *syncrep.Record, a *syncrep.Assessment, from int) (missing []string) {
-	for k := from; k < len(a.Reports); k++ {
-		if standing := a.Reports[k].Standing; standing != syncrep.Valid {
-			missing = append(missing, record.Members[k].Name()+" "+standing.Describe())
-		}
-	}
-	return missing
+func (d *decision) syncMembers() diagnose.SyncMembers {
+	return diagnose.SyncMembers{Record: &d.m.sync.record, Assessment: d.sync.Assessment}
 }
 
 // logSyncStatus logs each change of the state. It skips the moments in which an election or a
 // new master's replicas are on their way.
 func (c *Core) logSyncStatus(m *master) {
-	s := &m.sync
-	settling := c.now.Mono < s.recordAt+syncSettleTime || m.ballot.Unfinished(m.configEpoch) && c.now.Mono < m.ballot.CastAt()+syncRetry ||
+	settling := c.now.Mono < m.sync.recordAt+syncSettleTime || m.ballot.Unfinished(m.configEpoch) && c.now.Mono < m.ballot.CastAt()+syncRetry ||
 		m.sdown && c.now.Mono < m.sdownSince+syncRetry
-	sync := c.syncStatus(m)
-	unchecked := sync.State == status.SyncActive && !m.reportedOnThisConnection() // the master may have restarted
-	if unchecked || settling && (sync.State == status.SyncBlocked || sync.State == status.SyncActivating) {
+	s := c.syncStatus(m)
+	isWaiting := s.State == status.SyncBlocked || s.State == status.SyncActivating
+	unchecked := s.State == status.SyncActive && !m.reportedOnThisConnection() // the master may have restarted
+	if unchecked || settling && isWaiting {
 		return
 	}
-	level, text := event.LevelWarning, string(sync.State)+": "+reasonWithAlternative(&sync)
-	switch {
-	case sync.State == status.SyncOff:
-		text = ""
-	case sync.State == status.SyncActive:
-		level, text = event.LevelNotice, fmt.Sprintf("active with sync-replicas %d", sync.Replicas)
-	case m.sdown && c.heldBy(m) != nil:
-		text = "blocked: the master is down, and the failover is on hold" // the reason counts down
-	}
-	if text == s.logged {
+	entry := diagnose.NewSyncLogEntry(&s, isWaiting && m.sdown && c.heldBy(m) != nil)
+	if entry == m.sync.logged {
 		return
 	}
-	if s.logged = text; text == "" {
-		text = "off: a failover can lose acknowledged writes"
+	m.sync.logged = entry
+	level := event.LevelWarning
+	if s.State == status.SyncActive {
+		level = event.LevelNotice
 	}
-	c.logLine(level, "Synchronous mode of '"+m.name+"' is "+text)
+	c.logLine(level, entry.Line(m.name))
 }
 
 // syncLeaseFields are the fields that a lease reply has in synchronous mode: the record under
@@ -333,9 +212,9 @@ func (c *Core) syncLeaseFields(m *master, why refusal.Reason) []resp.Value {
 	}
 	switch {
 	case why == refusal.LeaseSync:
-		reason = c.syncWithheld(m)
+		reason = c.withheldLeases(m).String()
 	case why != nil && m.synchronous() && m.sdown: // also after a vote in an election that promoted no server
-		reason = c.syncBlocked(m, c.syncServers(m, never)).String()
+		reason = c.describeBlockage(m, c.syncBlockage(m, c.syncServers(m, never))).String()
 	}
 	return []resp.Value{resp.Str(record), resp.Str(reason)}
 }
@@ -351,7 +230,7 @@ func (c *Core) showSync(id ReqID, m *master) {
 			resp.Str("state"), resp.Str(member.State), resp.Str("offset"), resp.Str(fmt.Sprint(member.Offset)))
 	}
 	c.reply(id, resp.Pairs(
-		resp.Str("state"), resp.Str(string(status.State)), resp.Str("reason"), resp.Str(reasonWithAlternative(&status)), resp.Str("risk"), resp.Str(status.Risk),
+		resp.Str("state"), resp.Str(string(status.State)), resp.Str("reason"), resp.Str(diagnose.SyncWaitOf(&status).String()), resp.Str("risk"), resp.Str(status.Risk),
 		resp.Str("setting"), resp.Str(itoa(status.Setting)), resp.Str("replicas"), resp.Str(itoa(status.Replicas)),
 		resp.Str("quorum"), resp.Str(itoa(status.Quorum)), resp.Str("epoch"), resp.Str(fmt.Sprint(status.Epoch)),
 		resp.Str("members"), resp.List(members...), resp.Str("refusal"), resp.Str(status.Refusal),
