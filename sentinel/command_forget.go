@@ -22,9 +22,6 @@ import (
 // announces itself every two seconds.
 const forgetQuiet = 30 * time.Second
 
-// Replies that a forwarding peer takes as an acknowledgement.
-const ()
-
 // forgetCommand is SENTINEL FORGET.
 func (c *Core) forgetCommand(in Request) {
 	words := in.Args[3:]

@@ -203,7 +203,7 @@ var defects = []defect{
 		{"sentinel/peer_discovery.go", "if !p.toldList() {", "if !p.connected() {"},
 	}},
 	{name: "who is named and unknown does not matter", rule: "E-18", fresh: true, edits: []edit{
-		{"sentinel/peer_discovery.go", "if !n.down && !ids[n.runID] {", "if false {"},
+		{"sentinel/peer_discovery.go", "if !n.IsDown && !ids[n.RunID] {", "if false {"},
 	}},
 	{name: "a lone Sentinel does not wait", rule: "E-18", fresh: true, edits: []edit{
 		{"sentinel/peer_discovery.go", "case known == 1:", "case known == 0:"},
