@@ -8,6 +8,7 @@ import (
 
 	"gosentinel/internal/base/plural"
 	"gosentinel/internal/rules/advice"
+	"gosentinel/sentinel/internal/lease"
 )
 
 // A group may have hundreds of standalone proxies, one on each application host. One that cannot log
@@ -24,11 +25,10 @@ const (
 	refusalRepeatedWithin = 3 * time.Second
 	// rejectionAge is how long a rejected login is reported. A dormant proxy repeats it every 8 s.
 	rejectionAge = 15 * time.Second
-	// maxProxies bounds each table of a Fleet. It equals the limit on the lease holders of one master.
-	maxProxies = 1024
 )
 
-// Fleet is what a Sentinel knows about the proxies of one master. The zero value is empty.
+// Fleet is what a Sentinel knows about the proxies of one master. The zero value is empty, and
+// each table has at most lease.MaxHolders entries.
 type Fleet struct {
 	polling  map[string]time.Duration // by holder: when it last polled
 	refusing map[string]refusingProxy // by holder
@@ -49,7 +49,7 @@ func remember[V any](table *map[string]V, key string, value V, hasExpired func(V
 	}
 	if _, isKnown := (*table)[key]; !isKnown {
 		maps.DeleteFunc(*table, func(_ string, old V) bool { return hasExpired(old) })
-		if len(*table) >= maxProxies {
+		if len(*table) >= lease.MaxHolders {
 			return
 		}
 	}
