@@ -139,7 +139,7 @@ func (c *Core) addCluster(name string, seeds []conf.Endpoint, options conf.Optio
 
 func (c *Core) newCluster(name string, seeds []conf.Endpoint, options conf.Options) *redisCluster {
 	rc := &redisCluster{name: name, seeds: seeds, members: map[nodeAddr]*member{}, viewAt: never, askedAt: never, changedAt: never, lastDownAt: never, calledAt: never, wokenAt: never}
-	rc.tending = tending{calmSince: never, movedAt: never}
+	rc.tending = tending{calmSince: never, moves: cluster.NewMovePacer(never)}
 	rc.proto.options = options
 	rc.proto.instance = newInstance(c, kindMaster, &rc.proto, replication.Addr{Host: seeds[0].Host, Port: seeds[0].Port})
 	rc.proto.name = name

@@ -1,7 +1,7 @@
 package sentinel
 
 import (
-	"fmt"
+	"cmp"
 	"slices"
 	"time"
 
@@ -119,63 +119,54 @@ func (rc *redisCluster) eachOpenSlot(f func(at *instance, open cluster.Migration
 	})
 }
 
-// openSlots is the number of slots that are being migrated.
-func (rc *redisCluster) openSlots() int {
-	slots := map[int]bool{}
-	rc.eachOpenSlot(func(_ *instance, open cluster.Migration, _ []string) { slots[open.Slot] = true })
-	return len(slots)
+// openSlots returns each slot that is being migrated, once.
+func (rc *redisCluster) openSlots() (slots []int) {
+	rc.eachOpenSlot(func(_ *instance, open cluster.Migration, _ []string) { slots = append(slots, open.Slot) })
+	slices.Sort(slots)
+	return slices.Compact(slots)
 }
 
 // promotionRisks says, for each shard whose master is down, why promoting a replica could lose or fork keys that the
-// master still has. Shards without such a risk map to "".
+// master still has. Shards without such a risk map to nil.
 //
 // Rule: CL-41 to CL-43.
-func (c *Core) promotionRisks(rc *redisCluster, down []*master) map[*master]string {
+func (c *Core) promotionRisks(rc *redisCluster, down []*master) map[*master]*cluster.Risk {
 	if len(down) == 0 {
 		return nil
 	}
-	migrating := map[string]string{} // by owner
+	migrating := map[string]*cluster.Risk{} // by owner
 	rc.eachOpenSlot(func(at *instance, open cluster.Migration, owners []string) {
 		for _, id := range owners {
-			if migrating[id] == "" {
-				migrating[id] = fmt.Sprintf("slot %d is being migrated (reported by %s), and a promotion could lose or fork its keys", open.Slot, c.replicaName(at.addr))
+			if migrating[id] == nil {
+				migrating[id] = &cluster.Risk{Kind: cluster.RiskOpenSlot, Slot: open.Slot, Source: c.replicaName(at.addr)}
 			}
 		}
 	})
 	// A surviving end would report the migration. If both ends are down, only the imported keys show it.
 	// A migration that is already known does not account for them, because a second one may have begun.
-	unseen := ""
+	var unseen *cluster.Risk
 	for _, m := range down {
-		if len(down) > 1 && unseen == "" && m.shard.importedAt > rc.member(m.addr).selfAt {
-			unseen = m.name + " has imported keys since its master was last polled, so a slot migration between failed masters may be unfinished"
-			known := migrating[m.shard.owner]
-			if known != "" {
-				unseen = known + "; also, " + unseen
-			}
+		if len(down) > 1 && unseen == nil && m.shard.importedAt > rc.member(m.addr).selfAt {
+			unseen = &cluster.Risk{Kind: cluster.RiskUnseenMigration, Source: m.name, Known: migrating[m.shard.owner]}
 		}
 	}
-	risks := map[*master]string{}
+	risks := map[*master]*cluster.Risk{}
 	for _, m := range down {
 		// Waiting would erase the better copy, so only the risk to other shards counts (CL-45).
 		if c.respondsUnfit(m) {
 			risks[m] = c.slotMismatch(m)
 			continue
 		}
-		for _, why := range []string{migrating[m.shard.owner], unseen, c.slotMismatch(m), c.staleReplicas(m)} {
-			if why != "" {
-				risks[m] = why
-				break
-			}
-		}
+		risks[m] = cmp.Or(migrating[m.shard.owner], unseen, c.slotMismatch(m), c.staleReplicas(m))
 	}
 	return risks
 }
 
-// slotMismatch describes a replica of m that lists other slots for its master than the cluster does; "" if there is
+// slotMismatch describes a replica of m that lists other slots for its master than the cluster does; nil if there is
 // none. A promoted replica claims the slots in its own table, so it would undo a migration that it has missed.
 //
 // Rule: CL-41.
-func (c *Core) slotMismatch(m *master) string {
+func (c *Core) slotMismatch(m *master) *cluster.Risk {
 	rc := m.shard.of
 	for _, r := range m.replicas {
 		n, x := rc.nodeAt(r.addr), rc.member(r.addr)
@@ -183,21 +174,22 @@ func (c *Core) slotMismatch(m *master) string {
 			continue
 		}
 		if s := rc.view.ShardOf(n.Of); s != nil && x.masterSlots != nil && !slices.Equal(s.Slots, x.masterSlots) {
-			return "replica " + r.name + " lists other slots for its master than the cluster does, and a promotion could undo a slot migration"
+			return &cluster.Risk{Kind: cluster.RiskOutdatedSlots, Source: r.name}
 		}
 	}
-	return ""
+	return nil
 }
 
-// staleReplicas describes why the replicas of m cannot be trusted with its data; "" if one can, or none is reachable.
+// staleReplicas describes why the replicas of m cannot be trusted with its data; nil if one can, or none is reachable.
 //
 // Rule: CL-43.
-func (c *Core) staleReplicas(m *master) string {
-	d, why := c.automaticDecision(m), ""
+func (c *Core) staleReplicas(m *master) *cluster.Risk {
+	var why *cluster.Risk
+	d := c.automaticDecision(m)
 	// D-8 times the wait only if it has rejected every replica itself.
 	isWaitOver := d.Basis != bestcopy.Current || c.now.Mono-m.sdownSince >= m.bestCopyWait()
 	if d.Action == bestcopy.Promote && m.options.WaitForBestCopy.Set && isWaitOver {
-		return ""
+		return nil
 	}
 	l := d.Limits
 	for k, r := range m.replicas {
@@ -215,9 +207,9 @@ func (c *Core) staleReplicas(m *master) string {
 		}
 		switch {
 		case lacks == "" && replication.Reject(x, l) == "":
-			return ""
-		case lacks != "" && why == "":
-			why = "no replica is known to have the shard's data (" + r.name + ": " + lacks + ")"
+			return nil
+		case lacks != "" && why == nil:
+			why = &cluster.Risk{Kind: cluster.RiskStaleReplicas, Source: r.name, Lacks: lacks}
 		}
 	}
 	return why

@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -68,7 +69,7 @@ func TestReplicaWithOutdatedSlotsIsUnsafe(t *testing.T) {
 	r.hears(migrated(2))
 	m.sdown, m.sdownSince = true, r.c.now.Mono-time.Second
 	r.c.hearNodes(rc, &m.replicas[0].instance, resp.Str(nodesText(4)))
-	require.Contains(t, r.c.promotionRisks(rc, []*master{m})[m], "lists other slots")
+	require.Contains(t, r.c.promotionRisks(rc, []*master{m})[m].String(), "lists other slots")
 	r.c.hearNodes(rc, &m.replicas[0].instance, resp.Str(migrated(4)))
 	require.Empty(t, r.c.promotionRisks(rc, []*master{m}))
 }
@@ -135,11 +136,11 @@ func TestKnownMigrationDoesNotHideAnother(t *testing.T) {
 	source := c.byName["drx/10922"]
 	down := []*master{target, source}
 	c.noteOpenSlots(rc, &target.instance, []cluster.Migration{{Slot: 5461, Importing: true, Peer: nodeID(2)}})
-	require.NotContains(t, c.promotionRisks(rc, down)[source], "imported keys")
+	require.NotContains(t, fmt.Sprint(c.promotionRisks(rc, down)[source]), "imported keys")
 
 	c.now.Mono += time.Second
 	c.hearImports(rc, &target.replicas[0].instance, resp.Str("cmdstat_restore-asking:calls=2,"))
-	require.Contains(t, c.promotionRisks(rc, down)[source], "imported keys")
+	require.Contains(t, c.promotionRisks(rc, down)[source].String(), "imported keys")
 }
 
 // Two replicas exchange shards and are promoted while this Sentinel is down.

@@ -132,7 +132,12 @@ func TestNodesCalledByTheirNames(t *testing.T) {
 // Rule: CL-60.
 func TestWhoIsForgotten(t *testing.T) {
 	r := clusterOf(t)
-	refusal := func(n int, force bool) string { return r.c.refuseForgetNode(r.c.clusters[0], nodeID(n), force) }
+	refusal := func(n int, force bool) string {
+		if err := r.c.checkForgetNode(r.c.clusters[0], nodeID(n), force); err != nil {
+			return err.Error()
+		}
+		return ""
+	}
 	r.hears(nodesText(1) + nodeID(8) + " 10.0.0.8:6379@16379 master - 0 0 8 connected\n")
 	require.Equal(t, "ERR Node "+nodeID(8)+" is running and would rejoin the cluster. Stop it or run CLUSTER RESET on it first", refusal(8, false))
 	require.Empty(t, refusal(8, true), "it may just have died")

@@ -42,8 +42,8 @@ func (c *Core) orderNode(m *master, r *replica) bool {
 	case f.kind.isManual() && (!m.sdown || f.want.lossless):
 		// The migration may have begun since the poll by which the request was accepted.
 		why := c.refuseDuringMigration(m)
-		if why != "" {
-			c.abortUnelected(m, event.LogShardFailoverAborted, "Failover of '"+m.name+"' aborted: "+why)
+		if why != nil {
+			c.abortUnelected(m, event.LogShardFailoverAborted, "Failover of '"+m.name+"' aborted: "+why.String())
 			return false
 		}
 		d.Because = "manual switchover"
@@ -106,8 +106,8 @@ func (c *Core) refuseHandover(m *master, r *replica) refusal.Reason {
 		return nil
 	}
 	why := c.refuseDuringMigration(m)
-	if why != "" {
-		return refusal.Quoted("ERR " + why)
+	if why != nil {
+		return refusal.Quoted("ERR " + why.String())
 	}
 	rc := m.shard.of
 	x, timeout := rc.member(r.addr), c.outlook(rc).Timeout()

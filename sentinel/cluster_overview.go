@@ -1,13 +1,10 @@
 package sentinel
 
 import (
-	"fmt"
-	"strings"
+	"slices"
 
-	"gosentinel/internal/base/plural"
 	"gosentinel/internal/rules/cluster"
-	"gosentinel/internal/wire/syntax"
-	"gosentinel/quorum"
+	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/status"
 )
 
@@ -45,9 +42,12 @@ func (c *Core) clusterOverview(rc *redisCluster) status.ClusterOverview {
 		}
 	})
 	if rc.view != nil {
-		x.Covered, x.Open = rc.view.Covered, rc.openSlots()
+		x.Covered, x.Open = rc.view.Covered, len(rc.openSlots())
 	}
-	x.State = c.clusterState(rc, x.Up)
+	x.State = cluster.Census{
+		View: rc.view, Masters: len(rc.shards), Up: x.Up, Refusing: len(rc.refusingMasters()), HasUnfitMaster: slices.ContainsFunc(rc.shards, c.onlyVotes),
+		HasFailover: slices.ContainsFunc(rc.shards, func(m *master) bool { return m.failover.state != stateNone }),
+	}.State()
 	return x
 }
 
@@ -57,63 +57,49 @@ func (c *Core) mayInherit(r *replica) bool {
 	return !r.connected() || r.infoAt <= r.link.cmd.triedAt || c.decision(r.of).of(r).Rejection == ""
 }
 
-// idleWithout returns why Sentinels would not rescue a cluster that has lost a host, and the recommended action.
-// Both are empty if they would.
+// clusterHosts returns the hosts of a cluster's nodes, by name, with what the loss of each would mean now.
 //
 // Rule: CL-81.
-func (c *Core) idleWithout(rc *redisCluster, x *status.ClusterHost) (cause, fix string) {
-	if rc.proto.options.ClusterFailover == "watch" {
-		return "cluster-failover is watch", "run `SENTINEL SET " + syntax.RedisWord(rc.name) + " gosentinel-cluster-failover rescue` on each Sentinel"
+func (c *Core) clusterHosts(rc *redisCluster, o *cluster.Outlook) []status.ClusterHost {
+	survey := diagnose.NewHostSurvey(o)
+	if len(rc.shards) == 0 {
+		return survey.Hosts()
+	}
+	rc.eachNode(func(i *instance) {
+		n := diagnose.HostedNode{Host: c.hostOf(i), Shard: i.of.name, IsMaster: i == i.of.currentInstance(), IsUp: c.sight(i) == cluster.Up}
+		n.IsIdle = n.IsUp && !n.IsMaster && i.replica != nil && !c.mayInherit(i.replica)
+		n.IsLocal = c.announcedHost() == i.addr.IP || c.ownIPs[i.addr.IP]
+		survey.AddNode(n)
+	})
+	first := rc.shards[0] // all shards have the same Sentinels
+	rescuers := diagnose.Rescuers{Electorate: c.electorate(first), Cluster: rc.name, IsWatchOnly: rc.proto.options.ClusterFailover == "watch"}
+	for _, p := range first.peers {
+		host := c.hostOf(&p.instance)
+		survey.AddPeer(host, !p.sdown && !p.mute())
+		if p.sdown && p.counts() {
+			rescuers.DownPeers = append(rescuers.DownPeers, diagnose.PlacedPeer{Address: c.replicaName(p.addr), Host: host})
+		}
 	}
 	for _, m := range rc.shards {
-		if c.inMaintenance(m) && c.hostOf(m.currentInstance()) == x.Host {
-			return m.name + " is in maintenance", "run `SENTINEL MAINTENANCE " + syntax.RedisWord(rc.name) + " OFF`"
+		if c.inMaintenance(m) {
+			rescuers.InMaintenance = append(rescuers.InMaintenance, c.placedShard(m))
 		}
 	}
-	m := rc.shards[0] // all have the same Sentinels
-	left, need := c.usable(m)-x.Voters, quorum.Need(m.voters(), m.options.Quorum)
-	if left >= need {
-		return "", ""
+	for _, loss := range survey.Assess(&rescuers) {
+		m := c.byName[loss.Shard]
+		loss.Describe(c.shardRef(m), c.shardNodes(m))
 	}
-	var down []string
-	for _, p := range m.peers {
-		if p.sdown && p.counts() && c.hostOf(&p.instance) != x.Host {
-			down = append(down, c.replicaName(p.addr))
-		}
-	}
-	helps := "add a Sentinel on another host"
-	if down != nil {
-		helps = "start the Sentinel at " + strings.Join(down, ", ")
-	}
-	return fmt.Sprintf("%d of %s would remain, %d needed", left, plural.Count(m.voters(), "Sentinel"), need), helps
+	return survey.Hosts()
 }
 
-// shardWithout returns why no node could serve a shard without a host, and the recommended action.
-//
-// Rule: CL-81.
-func (c *Core) shardWithout(m *master, host string) (cause, fix string) {
-	var down, others []string
-	look := func(i *instance, why string) {
-		switch name := c.replicaName(i.addr); {
-		case c.hostOf(i) == host:
-		case i.sdown:
-			down = append(down, name)
-		default:
-			others = append(others, name+": "+why)
-		}
+// shardNodes lists m and then its replicas.
+func (c *Core) shardNodes(m *master) []diagnose.ShardNode {
+	describe := func(i *instance, rejection string) diagnose.ShardNode {
+		return diagnose.ShardNode{Address: c.replicaName(i.addr), Host: c.hostOf(i), IsDown: i.sdown, Rejection: rejection}
 	}
-	look(&m.instance, "it is not a replica yet")
+	nodes := []diagnose.ShardNode{describe(&m.instance, "")}
 	for k, report := range c.decision(m).replicas() {
-		look(&m.replicas[k].instance, report.Rejection)
+		nodes = append(nodes, describe(&m.replicas[k].instance, report.Rejection))
 	}
-	why, helps := "all nodes of "+m.name+" are on that host", "add a replica on another host with "+c.addReplicaCommand(m)
-	if others != nil {
-		why = "no other node of " + m.name + " could be promoted (" + strings.Join(others[:min(len(others), reasonsTold)], "; ") + ")"
-	} else if down != nil {
-		why = "all other nodes of " + m.name + " are down"
-	}
-	if down != nil {
-		helps = "start " + strings.Join(down, ", ")
-	}
-	return why, helps
+	return nodes
 }

@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,8 +22,6 @@ import (
 
 const (
 	moveCalm  = time.Minute      // how long all must have been well before a master is moved (CL-52)
-	moveGap   = 30 * time.Second // between two moves (CL-53)
-	movePause = 10 * time.Minute // after one that came to nothing; it doubles up to an hour
 	strayFor  = 10 * time.Second // how long something must be wrong to be mended (CL-62, CL-63)
 	mendAgain = 30 * time.Second
 )
@@ -31,9 +30,7 @@ const (
 type tending struct {
 	calmSince time.Duration // never = something is wrong
 	epoch     uint64        // of the cluster since then
-	movedAt   time.Duration
-	moved     string // the last move, as it was logged
-	failures  int    // moves in a row that came to nothing
+	moves     cluster.MovePacer
 }
 
 // tend does what is due for a cluster that is well, or nearly.
@@ -77,7 +74,7 @@ func (c *Core) tends(rc *redisCluster) bool {
 //
 // Rule: CL-52.
 func (c *Core) isCalm(rc *redisCluster) (epoch uint64, calm bool) {
-	if rc.view == nil || rc.openSlots() > 0 || rc.view.Covered < cluster.Slots {
+	if rc.view == nil || len(rc.openSlots()) > 0 || rc.view.Covered < cluster.Slots {
 		return 0, false
 	}
 	calm = true
@@ -96,13 +93,13 @@ func (c *Core) isCalm(rc *redisCluster) (epoch uint64, calm bool) {
 //
 // Rule: CL-50, CL-53, CL-54.
 func (c *Core) restoreRole(rc *redisCluster) {
-	x, now := &rc.tending, c.now.Mono
-	if now-x.movedAt < moveGap {
+	pacer, now := &rc.tending.moves, c.now.Mono
+	if !pacer.IsDue(now) {
 		return
 	}
 	moves := c.moves(rc)
 	if len(moves) == 0 {
-		x.moved, x.failures = "", 0
+		pacer.Settle()
 		return
 	}
 	m := rc.shards[moves[0].Shard]
@@ -114,17 +111,10 @@ func (c *Core) restoreRole(rc *redisCluster) {
 	if c.failoverRefusal(m, &want) != nil {
 		return // nothing was tried: it may be possible in a second
 	}
-	what := fmt.Sprintf("Moving the master of '%s' from %s to %s to restore its placement", m.name, moves[0].From, moves[0].To)
-	if what == x.moved {
-		// It has been tried, and is to be done still.
-		if now-x.movedAt < min(movePause<<min(x.failures, 3), time.Hour) {
-			return
-		}
-		x.failures++
-	} else {
-		x.failures = 0
+	if !pacer.TryStart(now, m.name, moves[0]) {
+		return
 	}
-	x.moved, x.movedAt = what, now
+	what := fmt.Sprintf("Moving the master of '%s' from %s to %s to restore its placement", m.name, moves[0].From, moves[0].To)
 	c.logCoded(event.LevelNotice, event.Event{Code: event.LogRoleRestore, Master: m.name, Instance: moves[0].To}, what)
 	c.openReport(m, outage.CauseFailback) // start would give the cause "manual", although no client has asked
 	c.startManual(m, want)
@@ -211,8 +201,8 @@ const forgetPatience = 2 * time.Second
 //
 // Rule: CL-60.
 func (c *Core) forgetNode(id ReqID, rc *redisCluster, node string, force bool) {
-	if why := c.refuseForgetNode(rc, node, force); why != "" {
-		c.refuse(id, why)
+	if err := c.checkForgetNode(rc, node, force); err != nil {
+		c.refuse(id, err.Error())
 		return
 	}
 	f := &forgetting{of: rc, id: id, node: node, asked: c.now.Mono, awaits: map[*instance]bool{}}
@@ -230,41 +220,25 @@ func (c *Core) forgetNode(id ReqID, rc *redisCluster, node string, force bool) {
 	c.touch(f)
 }
 
-// refuseForgetNode is why a node is not forgotten, as the reply says it, or "".
+// checkForgetNode returns the error reply if a node must not be forgotten.
 //
 // Rule: CL-60.
-func (c *Core) refuseForgetNode(rc *redisCluster, node string, force bool) string {
+func (c *Core) checkForgetNode(rc *redisCluster, node string, force bool) error {
 	if rc.view == nil || rc.view.Node(node) == nil {
-		return "ERR Unknown node " + cmdargs.Echo(node)
+		return errors.New("ERR Unknown node " + cmdargs.Echo(node))
 	}
 	n := rc.view.Node(node)
-	at := rc.instanceAt(n.Addr)
-	answers := at != nil && rc.nodeAt(n.Addr) == n && !at.sdown && at.connected()
-	if answers || at == nil && n.IsUp() && !force {
-		return "ERR Node " + node + " is running and would rejoin the cluster. Stop it or run CLUSTER RESET on it first"
+	request := cluster.ForgetRequest{Node: n, Force: force, IsBusy: rc.forgets != nil, IsDown: map[string]bool{}}
+	if at := rc.instanceAt(n.Addr); at != nil {
+		request.Responds = rc.nodeAt(n.Addr) == n && !at.sdown && at.connected()
 	}
-	if s := rc.view.ShardOf(node); s != nil && s.Owner == node {
-		return "ERR Node " + node + " owns slots. Fail it over or reassign its slots first"
-	}
-	if slot, found := rc.slotOpenOnlyWith(node); found {
-		return fmt.Sprintf("ERR Slot %d was being migrated with that node, and forgetting it would hide the keys that have moved. "+
-			"Finish the migration first, as gosentinel status advises", slot)
-	}
-	for k := range rc.view.Nodes {
-		o := &rc.view.Nodes[k]
-		at := rc.instanceAt(o.Addr)
-		switch {
-		case o.ID == node:
-		case o.Of == node && at != nil && !at.sdown:
-			return "ERR Node " + o.ID + " is a replica of that node. Reassign it with CLUSTER REPLICATE first"
-		case o.IsUp() && (at == nil || at.sdown) && !force:
-			return "ERR Node " + o.ID + " is unreachable and would reintroduce the removed node. Add FORCE to continue anyway"
+	for _, other := range rc.view.Nodes {
+		if at := rc.instanceAt(other.Addr); at != nil {
+			request.IsDown[other.ID] = at.sdown
 		}
 	}
-	if rc.forgets != nil {
-		return "ERR Another node is being removed. Try again when that has finished"
-	}
-	return ""
+	rc.eachOpenSlot(func(_ *instance, open cluster.Migration, _ []string) { request.Open = append(request.Open, open) })
+	return rc.view.CheckForget(&request)
 }
 
 // forgotten takes the answer of one node.

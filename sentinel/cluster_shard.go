@@ -196,7 +196,7 @@ func isCalled(n *cluster.Node, where string) bool {
 //
 // Rule: CL-5.
 func (c *Core) nameShards(rc *redisCluster) {
-	if rc.view == nil || c.now.Mono-max(rc.changedAt, rc.openChangedAt) < settlePeriod || rc.openSlots() > 0 {
+	if rc.view == nil || c.now.Mono-max(rc.changedAt, rc.openChangedAt) < settlePeriod || len(rc.openSlots()) > 0 {
 		return
 	}
 	names := map[*master]string{}

@@ -130,29 +130,6 @@ func (c *Core) showCluster(rc *redisCluster) resp.Value {
 	)
 }
 
-// clusterState is how a cluster does, in one word.
-func (c *Core) clusterState(rc *redisCluster, up int) string {
-	switch {
-	case rc.view == nil:
-		return "unknown"
-	case slices.ContainsFunc(rc.shards, func(m *master) bool { return m.failover.state != stateNone }):
-		return "rescuing"
-	case up < len(rc.shards)/2+1:
-		return "down"
-	case up < len(rc.shards) || rc.view.Covered < cluster.Slots:
-		return "degraded"
-	case slices.ContainsFunc(rc.shards, c.onlyVotes):
-		return "degraded"
-	}
-	switch len(rc.refusingMasters()) {
-	case 0:
-		return "up"
-	case len(rc.shards):
-		return "down"
-	}
-	return "degraded"
-}
-
 // refusingMasters are the reachable masters that answer queries with CLUSTERDOWN or LOADING, as of their last poll.
 //
 // Rule: CL-80.
@@ -182,10 +159,7 @@ func (c *Core) showShards(rc *redisCluster) resp.Value {
 	for _, m := range rc.shards {
 		epoch, slots := int64(0), 0
 		if n := rc.nodeAt(m.current()); n != nil {
-			epoch = int64(n.Epoch)
-			for _, r := range n.Slots {
-				slots += r.Last - r.First + 1
-			}
+			epoch, slots = int64(n.Epoch), n.SlotCount()
 		}
 		what := "none"
 		if m.sdown {
@@ -202,15 +176,7 @@ func (c *Core) showNodes(rc *redisCluster) resp.Value {
 	rc.eachNode(func(i *instance) {
 		id, role, seen := "", i.role.String(), "unknown"
 		if n := rc.nodeAt(i.addr); n != nil {
-			id = n.ID
-			switch {
-			case n.Failed:
-				seen = "fail"
-			case n.Suspected || n.Doubted:
-				seen = "fail?"
-			default:
-				seen = "ok"
-			}
+			id, seen = n.ID, n.Liveness()
 		}
 		link := "up"
 		if i.kind == kindReplica && i.info.Role == replication.Replica && !i.info.LinkUp {
@@ -228,72 +194,6 @@ func (c *Core) hostOf(i *instance) string {
 		return z
 	}
 	return i.addr.Shown(c.announceHostnames)
-}
-
-// clusterHosts are the hosts of the nodes of a cluster, by name, and what it would mean now
-// to lose each of them.
-//
-// Rule: CL-81.
-func (c *Core) clusterHosts(rc *redisCluster, o *cluster.Outlook) []status.ClusterHost {
-	shards, hosts := map[string]int{}, map[string]int{}
-	for k := range o.Shards {
-		shards[o.Shards[k].Name] = k
-	}
-	var all []status.ClusterHost
-	homes, up := [][]cluster.Home{}, make([]int, len(o.Shards)) // nodes that are up, by host and by shard
-	rc.eachNode(func(i *instance) {
-		name := c.hostOf(i)
-		k, known := hosts[name]
-		if !known {
-			k, hosts[name] = len(all), len(all)
-			all, homes = append(all, status.ClusterHost{Host: name}), append(homes, nil)
-		}
-		x, isMaster := &all[k], i == i.of.currentInstance()
-		if isMaster {
-			x.Masters++
-		} else {
-			x.Replicas++
-		}
-		if x.Voters == 0 && (c.announcedHost() == i.addr.IP || c.ownIPs[i.addr.IP]) {
-			x.Sentinels, x.Voters = 1, 1 // we are at the address by which we reach nodes of our own host
-		}
-		if c.sight(i) == cluster.Up {
-			h := cluster.Home{Shard: shards[i.of.name], Master: isMaster, Idle: !isMaster && i.replica != nil && !c.mayInherit(i.replica)}
-			if !h.Idle {
-				up[h.Shard]++
-			}
-			homes[k] = append(homes[k], h)
-		}
-	})
-	if len(all) == 0 {
-		return []status.ClusterHost{}
-	}
-	m := rc.shards[0] // all have the same Sentinels
-	for _, p := range m.peers {
-		if k, known := hosts[c.hostOf(&p.instance)]; known {
-			all[k].Sentinels++
-			if !p.sdown && !p.mute() {
-				all[k].Voters++
-			}
-		}
-	}
-	for k := range all {
-		x := &all[k]
-		idle, idleFix := c.idleWithout(rc, x)
-		lost := cluster.IfLost(o, up, homes[k], idle == "")
-		x.IfLost, x.Cause, x.Fix = string(lost.Verdict), lost.Cause(), lost.Fix()
-		switch {
-		case lost.Verdict == cluster.LossData:
-			x.Cause, x.Fix = c.shardWithout(c.byName[o.Shards[lost.Shard].Name], x.Host)
-		case lost.Verdict == cluster.LossNobody && idle != "":
-			x.Cause, x.Fix = idle, idleFix
-		}
-		if x.Means = x.Cause; x.Fix != "" {
-			x.Means += ": " + x.Fix
-		}
-	}
-	slices.SortFunc(all, func(a, b status.ClusterHost) int { return cmp.Compare(a.Host, b.Host) })
-	return all
 }
 
 func showHosts(hosts []status.ClusterHost) resp.Value {

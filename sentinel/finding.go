@@ -55,9 +55,8 @@ func (c *Core) logFindings(m *master) {
 // processFindings are the findings that belong to no master.
 func (c *Core) processFindings() diagnose.List {
 	found := c.ownFindings()
-	add := c.appendTo(&found)
 	for _, rc := range c.clusters {
-		c.findUnknown(rc, add)
+		c.findUnknown(rc, &found)
 	}
 	return found
 }
@@ -76,15 +75,6 @@ func (c *Core) problems(found diagnose.List) status.Problems {
 		public[k] = c.publicFinding(f)
 	}
 	return status.ProblemsOf(public)
-}
-
-// addFinding takes the cause of a finding. Its result is valid until the next call.
-type addFinding func(code diagnose.Code, i *instance, format string, args ...any) *diagnose.Finding
-
-func (c *Core) appendTo(found *diagnose.List) addFinding {
-	return func(code diagnose.Code, i *instance, format string, args ...any) *diagnose.Finding {
-		return found.Add(code, c.subject(i), format, args...)
-	}
 }
 
 // originals is how many of m's peers are none of ours, as far as is known (E-5).

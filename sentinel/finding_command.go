@@ -43,35 +43,6 @@ func failoverCommand(m *master, target string) string {
 	return advice.Gosentinel("failover", m.name, "--to", target, "--coordinated")
 }
 
-// clusterTool is a command of redis-cli --cluster, which needs the address of any node.
-func (c *Core) clusterTool(action string, node *instance) string {
-	return advice.Command("redis-cli", "--cluster", action, c.replicaName(node.addr))
-}
-
-// addReplicaCommand names the shard's master, because redis-cli otherwise chooses the one with the fewest replicas.
-func (c *Core) addReplicaCommand(m *master) string {
-	if m.hasSupervisedServer() {
-		return advice.Gosentinel("apply", m.familyName())
-	}
-	at := m.currentInstance().addr
-	words := []string{"redis-cli", "--cluster", "add-node", "NEW_HOST:PORT", c.replicaName(at), "--cluster-slave"}
-	node := m.shard.of.nodeAt(at)
-	if node != nil {
-		words = append(words, "--cluster-master-id", node.ID)
-	}
-	return advice.Command(words...)
-}
-
-// meetCommand introduces a node to the cluster. It includes the bus port, which cluster-port can change.
-func (c *Core) meetCommand(rc *redisCluster, node *instance) string {
-	return c.nodeCommand(rc.respondingNode(), "CLUSTER", "MEET", node.addr.IP, itoa(node.addr.Port), itoa(rc.busPort(node)))
-}
-
-// nodeCommand sends a command to one node.
-func (c *Core) nodeCommand(node *instance, command ...string) string {
-	return advice.Command(append([]string{"redis-cli", "-h", node.addr.Shown(c.announceHostnames), "-p", itoa(node.addr.Port)}, command...)...)
-}
-
 // respondingNode returns a master that is up and that the other nodes know, or else the first master.
 func (rc *redisCluster) respondingNode() *instance {
 	for _, m := range rc.shards {

@@ -46,7 +46,7 @@ func (c *Core) findings(m *master) diagnose.List {
 		s.Master.LacksCandidate, s.Master.Rejections = true, c.rejections(m)
 	}
 	if m.shard != nil {
-		c.findShard(m, c.appendTo(&s.ShardFindings))
+		c.findShard(m, &s.ShardFindings)
 	}
 	return s.Findings()
 }

@@ -76,7 +76,7 @@ var clusterDefects = []defect{
 		{"sentinel/cluster_shard.go", "return rc.continues(s, m) },", "return false },"},
 	}},
 	{name: "rescue ignores open slots", rule: "I-58", first: withHazards, edits: []edit{
-		{"sentinel/cluster_hold.go", "[]string{migrating[m.shard.owner], unseen,", "[]string{"},
+		{"sentinel/cluster_hold.go", "cmp.Or(migrating[m.shard.owner], unseen,", "cmp.Or("},
 	}},
 	{name: "rescue takes over another shard during a migration", ci: true, transcript: "cluster-open-slot.txt", shows: `BROKEN .* I-58: .*`, edits: []edit{
 		{"internal/rules/cluster/decide.go", "if o.firstUnsafe >= 0 {", "if false {"},

@@ -90,7 +90,7 @@ type Lookout struct {
 	Answered    bool          // a node in reach has said how the cluster is since the master is down
 	Taken       string        // a node in reach that has taken over, under an epoch that does not prove it yet; "" = none
 	Witness     string        // a node in reach that has said since then that all is well; "" = none
-	Unsafe      string        // why promoting a replica could lose keys that its master still has; "" = no known reason
+	Unsafe      *Risk         // why promoting a replica could lose keys that its master still has; nil = no known reason
 	Unfit       bool          // its master has restarted with less data than a replica has; if it is Up, it still votes
 	CannotWrite bool          // its master rejects writes because of its disk, and still votes
 	Replaced    bool          // another node has its master's address, so the cluster may never mark the master as failed
@@ -202,7 +202,7 @@ func NewDecider(o *Outlook) *Decider {
 		serving:         o.mayServe(),
 		electsItself:    fmt.Sprintf("the cluster will elect a replica automatically within about %d ms", (o.Timeout()*3/2 + time.Second).Milliseconds()),
 		firstReached:    slices.IndexFunc(o.Shards, func(s Lookout) bool { return s.Master == Silent && s.Reached }),
-		firstUnsafe:     slices.IndexFunc(o.Shards, func(s Lookout) bool { return s.Unsafe != "" && s.Taken == "" }),
+		firstUnsafe:     slices.IndexFunc(o.Shards, func(s Lookout) bool { return s.Unsafe != nil && s.Taken == "" }),
 	}
 	var heard []time.Duration
 	for k := range o.Shards {
@@ -213,7 +213,7 @@ func NewDecider(o *Outlook) *Decider {
 	if slices.Sort(heard); len(heard) >= o.half() {
 		d.majorityHeardAt = heard[len(heard)-o.half()]
 	}
-	d.firstForced = o.first(func(s *Lookout) bool { return d.elect(s).Act == Force && s.Unsafe == "" })
+	d.firstForced = o.first(func(s *Lookout) bool { return d.elect(s).Act == Force && s.Unsafe == nil })
 	d.firstUntaken = o.first(func(s *Lookout) bool { return s.Taken == "" && s.Master != Up })
 	return d
 }
@@ -242,7 +242,7 @@ func (o *Decider) Decide(of int) Decision {
 	switch {
 	case d.Row == 0:
 		d = o.takeOver(of)
-	case d.Act == Force && s.Unsafe != "":
+	case d.Act == Force && s.Unsafe != nil:
 		return s.hold()
 	// Replicas of two shards that request votes concurrently do so in one epoch, in which each master has one vote. The
 	// loser can retry only after four node timeouts.
@@ -258,7 +258,7 @@ func (o *Decider) Decide(of int) Decision {
 
 // hold is the decision for a shard that is unsafe to promote.
 func (s *Lookout) hold() Decision {
-	return Decision{Row: RowUnsafe, Because: s.Unsafe + ". Restart the master, or accept the loss with SENTINEL FAILOVER " + syntax.RedisWord(s.Name)}
+	return Decision{Row: RowUnsafe, Because: s.Unsafe.String() + ". Restart the master, or accept the loss with SENTINEL FAILOVER " + syntax.RedisWord(s.Name)}
 }
 
 // elect decides as if no other shard were lost at the same time. The zero Decision says that the cluster cannot elect,
@@ -318,7 +318,7 @@ func (o *Decider) takeOver(of int) Decision {
 	if s.Taken != "" {
 		return Decision{Row: 9, Because: s.Taken + " has taken over and needs a higher epoch"}
 	}
-	if s.Unsafe != "" {
+	if s.Unsafe != nil {
 		return s.hold()
 	}
 	// A takeover gives the cluster its majority back, and the cluster then promotes replicas of all other shards.

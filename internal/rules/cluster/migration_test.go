@@ -70,11 +70,11 @@ func TestDecideHoldsUnsafeShards(t *testing.T) {
 		tc.o.Unpolled = "10.0.0.3:6381"
 		require.Equal(t, RowUnpolled, Decide(tc.o, 0).Row, name)
 
-		tc.o.Unpolled, tc.o.Shards[tc.unsafe].Unsafe = "", "slot 5 is open"
+		tc.o.Unpolled, tc.o.Shards[tc.unsafe].Unsafe = "", &Risk{Kind: RiskOpenSlot, Slot: 5, Source: "a:1"}
 		d := Decide(tc.o, tc.of)
 		require.Equal(t, tc.want, d.Act, name)
 		if tc.want == Wait {
-			require.Contains(t, d.Because, "slot 5 is open", name)
+			require.Contains(t, d.Because, "slot 5 is being migrated", name)
 			require.Contains(t, d.Because, "SENTINEL FAILOVER "+tc.o.Shards[tc.unsafe].Name, name)
 		}
 	}
