@@ -12,6 +12,7 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/failovertext"
 )
 
@@ -78,7 +79,7 @@ func (c *Core) recordLoss(m *master, d *decision) {
 		c.logLine(event.LevelWarning, m.describe(c)+" "+d.Loss)
 		m.eachInstance(func(i *instance) { c.touch(i) }) // servers are queried more often
 	case d.Doubt != "" && !d.Comparing && memory.doubtText == "":
-		memory.doubtText, memory.doubtAt = d.Doubt+". That does not justify a failover, so it stays the master", c.now.Mono
+		memory.doubtText, memory.doubtAt = diagnose.ToleratedDoubt(d.Doubt), c.now.Mono
 		c.logLine(event.LevelWarning, m.describe(c)+" "+memory.doubtText)
 	}
 }
@@ -131,7 +132,7 @@ func (c *Core) acceptRestart(m *master) {
 		c.logLine(event.LevelWarning, "Accepting the restart of "+m.describe(c)+": no better copy could be promoted in time, so its replicas will copy its data")
 	}
 	if memory.lossAt != 0 {
-		memory.lossText += ". It was not replaced, so a full sync overwrites that copy"
+		memory.lossText = diagnose.AcceptedLoss(memory.lossText)
 	}
 	memory.history.Accept()
 	memory.last, memory.lossAt = replication.ProcessOf(&m.info), 0

@@ -39,6 +39,16 @@ func (s *Snapshot) findBlockedFailover(found *List) {
 	}
 }
 
+// ToleratedDoubt completes the signs that a restarted master has lost data, if they are too weak to act on.
+func ToleratedDoubt(signs string) string {
+	return signs + ". That does not justify a failover, so it stays the master"
+}
+
+// AcceptedLoss completes the evidence that a restarted master has less data than a replica, once it stays the master.
+func AcceptedLoss(evidence string) string {
+	return evidence + ". It was not replaced, so a full sync overwrites that copy"
+}
+
 // Rule: D-10.
 func (s *Snapshot) findLostMaster(found *List) {
 	if s.Master.Loss != "" {

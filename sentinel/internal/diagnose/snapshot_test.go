@@ -165,6 +165,8 @@ func TestMasterFindings(t *testing.T) {
 		when("stuck", func(s *Snapshot) { s.Master.FailoverCommandFor = 2 * time.Second }, "stuck-failover mm: … for 2 s, …"),
 		when("a quick FAILOVER", func(s *Snapshot) { s.Master.FailoverCommandFor = time.Second - 1 }),
 		when("lost data", func(s *Snapshot) { s.Master.Loss = "100% lost" }, "lost-master mm: 100% lost"),
+		when("accepted loss", func(s *Snapshot) { s.Master.Loss = AcceptedLoss("lost") }, "lost-master mm: lost. It was not replaced, …"),
+		when("doubt", func(s *Snapshot) { s.Master.Loss = ToleratedDoubt("signs") }, "lost-master mm: signs. That does not justify a failover, …"),
 		when("loading", func(s *Snapshot) { s.Master.Loading, s.Master.LacksCandidate = "loads", true }, "master-loading mm: loads"),
 		when("down", func(s *Snapshot) { s.Master.IsDown, s.Master.HasNoGoodReplica = true, true }),
 		when("handover", func(s *Snapshot) { s.Master.Successor = "h2:6379" }, "handover mm: … replicates from h2:6379, …"),
