@@ -134,6 +134,9 @@ func (c *Core) conditionHolds(m *master, condition serverCondition) bool {
 
 // currentConditions returns the conditions that still hold, sorted by address.
 func (c *Core) currentConditions(m *master) []serverCondition {
+	if len(m.conditions) == 0 {
+		return nil // sorting allocates, and this runs for every overview
+	}
 	// Each registration reorders the list, and readers need a stable order.
 	sorted := slices.SortedStableFunc(slices.Values(m.conditions), func(a, b serverCondition) int {
 		return strings.Compare(c.replicaName(a.addr), c.replicaName(b.addr))
