@@ -157,7 +157,9 @@ func (c *Core) promotionRisks(rc *redisCluster, down []*master) map[*master]*clu
 			risks[m] = c.slotMismatch(m)
 			continue
 		}
-		risks[m] = cmp.Or(migrating[m.shard.owner], unseen, c.slotMismatch(m), c.staleReplicas(m))
+		if risk := cmp.Or(migrating[m.shard.owner], unseen, c.slotMismatch(m), c.staleReplicas(m)); risk != nil {
+			risks[m] = risk
+		}
 	}
 	return risks
 }
