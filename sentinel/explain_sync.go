@@ -64,7 +64,7 @@ func (c *Core) findSync(m *master, found *diagnose.List) {
 	}
 	for _, r := range m.replicas {
 		if r.isRejecting() {
-			mayBeRepaired := r.process.doubt.rejections.stoppedGroup || m.sync.isMember(r.addr)
+			mayBeRepaired := r.process.doubt.rejections.StoppedGroup || m.sync.isMember(r.addr)
 			g.Rejecting = append(g.Rejecting, diagnose.RejectingReplica{Subject: c.subject(&r.instance), MayBeRepaired: mayBeRepaired})
 		}
 	}

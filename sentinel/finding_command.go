@@ -4,7 +4,7 @@ import (
 	"gosentinel/internal/rules/advice"
 )
 
-// This file gives the package advice its facts, and has the commands that only findings suggest.
+// This file gives the package advice its facts.
 //
 // Rule: O-142.
 
@@ -36,11 +36,6 @@ func (c *Core) supervisedDeployment(m *master) advice.Deployment {
 		return advice.SelfManaged
 	}
 	return deployment
-}
-
-// failoverCommand moves a working master. It is coordinated, so that following the advice loses no write.
-func failoverCommand(m *master, target string) string {
-	return advice.Gosentinel("failover", m.name, "--to", target, "--coordinated")
 }
 
 // respondingNode returns a master that is up and that the other nodes know, or else the first master.

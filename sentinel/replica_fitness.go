@@ -58,7 +58,7 @@ func (r *replica) hasOutdatedFiles() bool {
 	}
 	isReported := r.infoAt < r.process.filesOutdatedUntil
 	// A synchronous group infers it too, because its servers need no supervisor.
-	return r.info.RewritingAOF && (isReported || r.process.doubt.staleFile)
+	return r.info.RewritingAOF && (isReported || r.process.doubt.fullSyncs.HasStaleFile())
 }
 
 // isReplacingFiles reports whether r has outdated files that waiting will repair.

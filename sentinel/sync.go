@@ -188,7 +188,7 @@ func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 		s.Incomplete = c.isIncomplete(&r.instance)
 		s.StaleFile = r.hasOutdatedFiles()
 		s.Unwanted = c.candidacy(r) == notPreferred && !r.process.doubt.stayedOut
-		s.Rejecting, s.StoppedGroup = r.isRejecting(), r.process.doubt.rejections.stoppedGroup
+		s.Rejecting, s.StoppedGroup = r.isRejecting(), r.process.doubt.rejections.StoppedGroup
 		s.FlushesEarly = r.process.fitness.earlyFlush != ""
 		s.Stalled = slices.ContainsFunc(stalled, s.Addr.Same)
 		s.Excluded = c.candidacy(r) == notPreferred || c.leavesAlone(r) || r.isNode()

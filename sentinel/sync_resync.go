@@ -31,16 +31,13 @@ type copyDoubt struct {
 	resyncAt   time.Duration // when this Sentinel forces a full sync; 0 = not scheduled
 	resyncedAt time.Duration // when a full sync from the master began; 0 = none is in progress
 
-	offset    int64 // in its latest INFO with a link
-	staleFile bool
-	// backlogFrom is an offset from which its backlog could continue, in its latest INFO with a link.
-	backlogFrom int64
+	fullSyncs syncrep.FullSyncs
 
 	// stayedOut says that it has been outside the group since this Sentinel began to exclude it. If it
 	// is a member again, a peer has other settings, and removing it would repeat indefinitely.
 	stayedOut bool
 
-	rejections rejections
+	rejections syncrep.Rejections
 }
 
 func (c *Core) isIncomplete(i *instance) bool {
@@ -50,8 +47,7 @@ func (c *Core) isIncomplete(i *instance) bool {
 
 func (c *Core) setIncomplete(i *instance, incomplete bool) {
 	if !incomplete {
-		i.process.doubt.rejections.found = false
-		i.process.doubt.rejections.undated = false
+		i.process.doubt.rejections.Clear()
 	}
 	if i.of.copies.history.SetIncomplete(c.replicaName(i.addr), incomplete) {
 		c.changeMaster(i.of)
@@ -69,18 +65,9 @@ func (c *Core) observeDoubts(r *replica) {
 	if !m.wantsSync() || in.Role != replication.Replica {
 		return
 	}
-	resynced := in.Syncing || (doubt.offset > 0 && replication.BacklogRestartedAfter(r.infoText, doubt.backlogFrom))
-	c.compareFailures(r, resynced)
-	firstLink := doubt.offset == 0 // a full sync may have ended before this Sentinel was watching
-	doubt.staleFile = (doubt.staleFile || resynced || firstLink) && (in.RewritingAOF || !in.LinkUp)
-	if in.LinkUp {
-		doubt.offset = max(in.Offset, 1)
-		// A full sync at this very offset shows only in the loss of the backlog's last byte.
-		doubt.backlogFrom = doubt.offset - 1
-		if replication.BacklogRestartedAfter(r.infoText, doubt.backlogFrom) {
-			doubt.backlogFrom = doubt.offset // the backlog is empty
-		}
-	}
+	hasResynced := doubt.fullSyncs.Observe(in, r.infoText)
+	doubt.rejections.ObserveLink(c.now.Mono, in.LinkUp, hasResynced, c.isIncomplete(&r.instance))
+	c.findLoneFailures(m)
 	if !m.synchronous() {
 		return
 	}
@@ -103,7 +90,7 @@ func (c *Core) observeDoubts(r *replica) {
 func (c *Core) acceptFullSync(r *replica) {
 	doubt := &r.process.doubt
 	if r.isRejecting() {
-		doubt.rejections.repairedCount = doubt.rejections.count
+		doubt.rejections.NoteRepair()
 		c.logLine(event.LevelNotice, r.describe(c)+" has taken a full sync, so it is a valid copy again")
 		c.syncChanged(r.of)
 	}
