@@ -25,26 +25,30 @@
 //  8. Peers adopt the configuration from the hello. The leader publishes +switch-master when
 //     the replicas have followed, or after one second (peer_hello.go, failover_switch.go).
 //
-// The files are grouped by subject:
+// A file's name begins with its subject. Each subject declares the structs that hold its state, and only
+// its own files write them:
 //
-//	api.go, core.go, deadlines.go     inputs, effects, the step and deadlines
-//	master*.go, instance.go, info.go  monitored instances and their INFO
+//	api.go, core.go, deadlines.go     inputs, effects, the step and its scheduler
+//	master*.go, instance.go, info*.go monitored instances and their INFO
 //	link*.go                          connections, pings and host names
-//	peer*.go, hello_signed.go         hellos, peer identity and discovery
-//	detect_*.go                       SDOWN, ODOWN, TILT and suspended hosts
+//	peer*.go, hello*.go               hellos, peer identity and discovery
+//	detect*.go                        SDOWN, ODOWN, TILT and suspended hosts
 //	elect*.go                         the election schedule, votes and epochs
-//	copy_*.go                         data history, restarts and detached replicas
-//	failover*.go                      the steps and kinds of a failover
+//	copy*.go, replica*.go             data history, restarts and detached replicas
+//	failover*.go, failback.go         the steps and kinds of a failover
 //	lease.go, sync*.go                proxy leases and synchronous mode
-//	declared.go, command_register.go  declared members and registration
+//	declared.go, server*.go           declared members and their supervisors' reports
 //	cluster*.go                       Redis Cluster
 //	durable*.go                       saved state and the effects that wait for it
-//	command*.go, maintenance.go       SENTINEL commands
-//	maintenance_rejoin.go             servers that restart during maintenance
-//	emit.go, event.go, script.go      events and scripts
-//	explain*.go, finding.go           explanations and findings
-//	report*.go, overview*.go          outage reports and monitoring data
+//	command*.go, maintenance*.go      SENTINEL commands and maintenance mode
+//	emit.go, script.go                events and scripts
+//	explain*.go, finding*.go          the facts for explanations and findings
+//	report.go, overview.go            outage reports and monitoring data
 //	dump.go, check.go                 state dumps and invariants
+//
+// The packages below this one take plain values and never the core. Package status has the report types, event
+// the events, and outbox the effects that wait for a write. Package internal/diagnose words findings and verdicts
+// from a snapshot of facts. The other internal packages hold small pieces of state, formats and messages.
 //
 // docs/development/architecture.md describes the packages around the core.
 package sentinel
