@@ -1,10 +1,11 @@
 package sentinel
 
 import (
+	"slices"
 	"time"
 
 	"gosentinel/internal/wire/resp"
-	"gosentinel/quorum"
+	"gosentinel/sentinel/internal/census"
 	"gosentinel/sentinel/internal/peermsg"
 	"gosentinel/sentinel/internal/refusal"
 )
@@ -48,7 +49,8 @@ type discovery struct {
 //
 // Rule: E-6, E-18.
 func (p *peer) toldList() bool {
-	return p.connected() && p.link.identified && !p.mute() && p.list.told && p.list.on == p.link.cmd.id
+	isTrusted := p.connected() && p.link.identified && !p.mute()
+	return isTrusted && p.list.told && p.list.on == p.link.cmd.id
 }
 
 // discovering reports whether E-18's wait may still be on.
@@ -80,7 +82,8 @@ func (c *Core) discoveryEnd(m *master) time.Duration {
 func (c *Core) askList(p *peer) {
 	cn := &p.link.cmd
 	// A list is of one connection: behind another there may be another process (E-6).
-	if p.list.on == cn.id || p.list.asks >= maxListAsks || !c.discovering(p.of) || p.link.full() {
+	isRequested := p.list.on == cn.id
+	if isRequested || p.list.asks >= maxListAsks || !c.discovering(p.of) || p.link.full() {
 		return
 	}
 	p.list = listing{on: cn.id, asks: p.list.asks + 1}
@@ -97,12 +100,7 @@ func (c *Core) listReply(p *peer, v resp.Value) {
 	if !ok {
 		return
 	}
-	others := list[:0]
-	for _, n := range list {
-		if n.RunID != c.myID {
-			others = append(others, n)
-		}
-	}
+	others := slices.DeleteFunc(list, func(listed peermsg.Listed) bool { return listed.RunID == c.myID })
 	p.list.named, p.list.told = others, len(others) < len(list)
 	if !p.list.told {
 		p.list.on = 0
@@ -126,41 +124,12 @@ func (c *Core) discover(m *master) {
 // peers know, and says why discovery is not closed; nil if it is.
 //
 // Rule: E-18.
-func (c *Core) census(m *master) (all int, why refusal.Reason) {
-	known := len(m.peers) + 1
-	switch {
-	case known == 1:
-		return 1, refusal.NoPeers
-	case known > peermsg.MaxListed:
-		return known, refusal.TooManyPeers
+func (c *Core) census(m *master) (total int, whyOpen refusal.Reason) {
+	peers := make([]census.Peer, len(m.peers))
+	for k, p := range m.peers {
+		peers[k] = census.Peer{RunID: p.runID, HasList: p.toldList(), Listed: p.list.named}
 	}
-	ids := make(map[string]bool, known)
-	for _, p := range m.peers {
-		if !p.toldList() {
-			return known, refusal.NoPeerList{Peer: shortID(p.runID)}
-		}
-		ids[p.runID] = true
-	}
-	for _, p := range m.peers {
-		for _, n := range p.list.named {
-			// Who is down there may be just the one that RESET was to forget, so it keeps nobody
-			// waiting (E-18).
-			if !n.IsDown && !ids[n.RunID] {
-				return known, refusal.UndiscoveredPeer{Peer: shortID(p.runID), Reported: shortID(n.RunID)}
-			}
-		}
-	}
-	for _, p := range m.peers {
-		for _, n := range p.list.named {
-			ids[n.RunID] = true // those that are down where they are known
-		}
-	}
-	all = len(ids) + 1
-	// But it counts: the few that are left must be enough of all that there may be.
-	if known < quorum.Need(all, m.options.Quorum) {
-		return all, refusal.TooFewKnown{Known: known, Reported: all}
-	}
-	return all, nil
+	return census.Take(peers, m.options.Quorum)
 }
 
 // stillOpen is why discovery is not closed, to be read after a noun.

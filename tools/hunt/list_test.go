@@ -197,16 +197,16 @@ var defects = []defect{
 		{"sentinel/failover_request.go", "case c.now.Mono < c.votingSuspended.Until:", "case false:"},
 	}},
 	{name: "the wait ends without asking", rule: "E-18", fresh: true, edits: []edit{
-		{"sentinel/peer_discovery.go", "if !p.toldList() {", "if false {"},
+		{"sentinel/peer_discovery.go", "HasList: p.toldList()", "HasList: true"},
 	}},
 	{name: "a peer that has not answered counts", rule: "E-18", fresh: true, edits: []edit{
-		{"sentinel/peer_discovery.go", "if !p.toldList() {", "if !p.connected() {"},
+		{"sentinel/peer_discovery.go", "HasList: p.toldList()", "HasList: p.connected()"},
 	}},
 	{name: "who is named and unknown does not matter", rule: "E-18", fresh: true, edits: []edit{
-		{"sentinel/peer_discovery.go", "if !n.IsDown && !ids[n.RunID] {", "if false {"},
+		{"sentinel/internal/census/census.go", "if !listed.IsDown && !ids[listed.RunID] {", "if false {"},
 	}},
 	{name: "a lone Sentinel does not wait", rule: "E-18", fresh: true, edits: []edit{
-		{"sentinel/peer_discovery.go", "case known == 1:", "case known == 0:"},
+		{"sentinel/internal/census/census.go", "case known == 1:", "case known == 0:"},
 	}},
 	{name: "a master that has recovered is failed over", transcript: "hang-short.txt", shows: `BROKEN .* E-34: .*`, edits: []edit{
 		{"sentinel/failover.go", "if c.recovered(m) {", "if false {"},
