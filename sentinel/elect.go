@@ -2,6 +2,7 @@ package sentinel
 
 import (
 	"iter"
+	"slices"
 	"time"
 
 	"gosentinel/internal/base/invariant"
@@ -50,6 +51,35 @@ func (e *election) reset() {
 // had been none.
 func (e *election) outageOver() {
 	e.attempts, e.lost, e.expired, e.pauseUntil, e.long = 0, 0, 0, never, false
+}
+
+// noteRecovery counts an attempt that was aborted because the master responded again.
+func (c *Core) noteRecovery(m *master) {
+	e := &m.election
+	if c.now.Mono > e.sparedAt+m.timing(c).AttemptGap() {
+		e.spared, e.sparedAt = 0, c.now.Mono
+	}
+	e.spared++
+	e.outageOver()
+}
+
+// pauseBriefly delays the next election without the backoff that follows a failed attempt.
+func (e *election) pauseBriefly(until time.Duration) { e.pauseUntil, e.long = until, false }
+
+func (e *election) noteWon() { e.lost = 0 }
+
+func (e *election) noteLost() { e.lost++ }
+
+// forgetCandidate discards the failed attempts of a peer that is removed.
+func (e *election) forgetCandidate(id quorum.RunID) { delete(e.failed, id) }
+
+// notePeerVote records whether a peer has voted for another Sentinel in this outage.
+//
+// Rule: E-54.
+func (c *Core) notePeerVote(m *master, leader quorum.RunID, epoch quorum.Epoch) {
+	if m.sdown && leader != c.self() && epoch > m.configEpoch {
+		m.election.votedForOther = true
+	}
 }
 
 // markFailed remembers that an attempt of id came to nothing. Who is no peer has
@@ -129,12 +159,7 @@ func (c *Core) warnIfOutOfEpochs(m *master) bool {
 //
 // Rule: E-14, E-58.
 func (m *master) hasOriginal() bool {
-	for _, p := range m.peers {
-		if !p.link.isGosentinel && p.connected() && !p.sdown && !p.mute() {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(m.peers, func(p *peer) bool { return !p.link.isGosentinel && p.connected() && p.canVote() })
 }
 
 // tellPause logs, once for each, a long pause that holds us back.
@@ -154,15 +179,10 @@ func (c *Core) tellPause(m *master) {
 // included.
 //
 // Rule: B-622, E-6.
-func (c *Core) usable(m *master) int {
-	n := 1
-	for _, p := range m.peers {
-		if !p.sdown && !p.mute() {
-			n++
-		}
-	}
-	return n
-}
+func (c *Core) usable(m *master) int { return 1 + m.countPeersThat((*peer).canVote) }
+
+// canVote reports whether p is not SDOWN and its replies count as its own.
+func (p *peer) canVote() bool { return !p.sdown && !p.mute() }
 
 // rank is how many better placed peers go first.
 //
@@ -182,9 +202,11 @@ func (c *Core) better(m *master) iter.Seq[*peer] {
 	selfFailed := m.election.failed[c.self()]
 	return func(yield func(*peer) bool) {
 		for _, p := range m.peers {
-			// Not waited for: originals have no ranks, and the others would not stand.
-			if !p.link.isGosentinel || p.mute() || !c.attentive(p) || p.saysUp(c) || p.wentSilentWithMaster() {
-				continue
+			if !p.link.isGosentinel || p.mute() {
+				continue // Redis Sentinel has no rank, and a peer without a vote has none either
+			}
+			if !c.attentive(p) || p.saysUp(c) || p.wentSilentWithMaster() {
+				continue // it is unlikely to start an election, so waiting for it would only lose time
 			}
 			first := p.runID < c.myID
 			if failed := m.election.failed[quorum.RunID(p.runID)]; failed != selfFailed {
@@ -201,7 +223,10 @@ func (c *Core) better(m *master) iter.Seq[*peer] {
 // than two ping periods.
 func (c *Core) attentive(p *peer) bool {
 	l := p.link
-	return p.connected() && !(l.waits && c.now.Mono-l.pendingSince > 2*l.pingPeriod(c))
+	if !p.connected() {
+		return false
+	}
+	return !l.waits || c.now.Mono-l.pendingSince <= 2*l.pingPeriod(c)
 }
 
 // slowWrite is how long a write may take before its Sentinel starts later (E-14).
@@ -209,13 +234,13 @@ const slowWrite = 250 * time.Millisecond
 
 // slot is the time between two ranks.
 func (c *Core) slot(m *master) time.Duration {
-	r := time.Duration(0)
+	slowestRTT := time.Duration(0)
 	for _, p := range m.peers {
 		if p.link.isGosentinel && !p.mute() && c.attentive(p) {
-			r = max(r, p.link.rtt)
+			slowestRTT = max(slowestRTT, p.link.rtt)
 		}
 	}
-	return quorum.Slot(r)
+	return quorum.Slot(slowestRTT)
 }
 
 // start begins an attempt: a new epoch, our own vote, and requests to all.
@@ -267,8 +292,8 @@ func (c *Core) standForVotes(m *master) {
 	// Who is known only to others votes too: the votes of those that we happen to
 	// know are no majority.
 	if c.discovering(m) {
-		all, _ := c.census(m)
-		f.voters = max(f.voters, all) // those too that only others know
+		reported, _ := c.census(m)
+		f.voters = max(f.voters, reported) // those too that only others know
 	}
 	c.awaitWrite(m)
 	c.touch(&m.instance)
@@ -292,7 +317,7 @@ func (c *Core) ownVoteCounts(m *master) bool {
 
 // voters gives the candidate's view of the poll.
 func (c *Core) voters(m *master) []quorum.Voter {
-	vs := make([]quorum.Voter, 0, len(m.peers))
+	voters := make([]quorum.Voter, 0, len(m.peers))
 	for _, p := range m.peers {
 		v := quorum.Voter{Reply: p.voteReply.kind, Connected: p.connected() && !p.mute()}
 		if p.voteReply.asked != never {
@@ -301,9 +326,9 @@ func (c *Core) voters(m *master) []quorum.Voter {
 		if p.voteReply.kind == quorum.VoteWithheld {
 			v.WithheldFor = c.now.Mono - p.voteReply.withheldSince
 		}
-		vs = append(vs, v)
+		voters = append(voters, v)
 	}
-	return vs
+	return voters
 }
 
 // raiseVoterCount records the most voters that the attempt in progress has known. Peers that are
@@ -328,21 +353,15 @@ func (m *master) need() int {
 //
 // Rule: E-31.
 func (m *master) votes() int {
-	votes := 1
-	for _, p := range m.peers {
-		if p.voteReply.kind == quorum.VoteGranted {
-			votes++
-		}
-	}
-	return votes
+	return 1 + m.countPeersThat(func(p *peer) bool { return p.voteReply.kind == quorum.VoteGranted })
 }
 
 func (c *Core) grace(m *master) time.Duration {
-	r := time.Duration(0)
+	slowestRTT := time.Duration(0)
 	for _, p := range m.peers {
-		r = max(r, p.link.rtt)
+		slowestRTT = max(slowestRTT, p.link.rtt)
 	}
-	return quorum.Grace(r, m.election.lost)
+	return quorum.Grace(slowestRTT, m.election.lost)
 }
 
 // countVotes decides an election as soon as it can be. Votes that came while
@@ -405,17 +424,14 @@ func (c *Core) countDue(m *master) time.Duration {
 func (c *Core) lostElection(m *master) {
 	invariant.That(m.failover.state == stateWaitStart, "E-37", "lost an election for %s in state %s", m.name, m.failover.state)
 	c.counts.ElectionsLost++
-	held := false
-	for _, p := range m.peers {
-		held = held || p.voteReply.kind == quorum.VoteWithheld
-	}
+	isWithheld := slices.ContainsFunc(m.peers, func(p *peer) bool { return p.voteReply.kind == quorum.VoteWithheld })
 	c.event(event.FailoverAbortNotElected, &m.instance, "")
 	c.endAttempt(m)
 	e := &m.election
 	e.lost++
 	// A pause of milliseconds is nothing to log, and no eligible replica need cut it.
 	e.long = false
-	e.pauseUntil = c.now.Mono + m.timing(c).BackOff(e.lost, c.slot(m), held, c.rng.Duration)
+	e.pauseUntil = c.now.Mono + m.timing(c).BackOff(e.lost, c.slot(m), isWithheld, c.rng.Duration)
 }
 
 // attemptFailed ends an attempt that ran and came to nothing.
@@ -452,15 +468,15 @@ func (c *Core) shortenPause(m *master) {
 	}
 	enough, d := c.enoughGood(m), c.decision(m)
 	restorable := d.chosen() == &m.instance
-	better := enough && !e.enough || restorable && !e.restorable
+	hasImproved := enough && !e.enough || restorable && !e.restorable
 	e.enough, e.restorable = enough, restorable
 	// All are looked at, the first found or not: each is to cut the pause once only.
 	for k, r := range m.replicas {
-		ok := d.eligible(k)
-		better = better || ok && !r.eligible
-		r.eligible = ok
+		isEligible := d.eligible(k)
+		hasImproved = hasImproved || isEligible && !r.eligible
+		r.eligible = isEligible
 	}
-	if better {
+	if hasImproved {
 		e.pauseUntil = min(e.pauseUntil, c.now.Mono+time.Second<<min(e.shortened, 10))
 		e.shortened++
 	}

@@ -49,18 +49,18 @@ func (c *Core) awaitVoteRequests(m *master) {
 // openVoteReplyGates notes that the answers whose write has settled have left: what their
 // peers ask behind them is heard now.
 func (c *Core) openVoteReplyGates() {
-	rest := c.voteReplyGates[:0]
+	closed := c.voteReplyGates[:0]
 	for _, l := range c.voteReplyGates {
 		if l.voteReplyGate > c.durableSeq {
-			rest = append(rest, l)
+			closed = append(closed, l)
 		} else {
 			l.voteReplyGateOpened = c.now.Mono
 		}
 	}
-	heard := len(rest) < len(c.voteReplyGates)
-	clear(c.voteReplyGates[len(rest):])
-	c.voteReplyGates = rest
-	if !heard {
+	anyOpened := len(closed) < len(c.voteReplyGates)
+	clear(c.voteReplyGates[len(closed):])
+	c.voteReplyGates = closed
+	if !anyOpened {
 		return
 	}
 	for _, m := range c.awaitingVoteRequests {

@@ -95,9 +95,10 @@ func (c *Core) streamingUntil(m *master) time.Duration {
 	if m.options.HoldWhileStreaming == 0 || !m.odown {
 		return never
 	}
-	d, some := c.decision(m), false
+	d, anyEligible := c.decision(m), false
 	for k, r := range m.replicas {
-		if !r.sdown && r.connected() && !c.fresh(m, r) && c.now.Mono < m.odownSince+selectSome {
+		awaitsInfo := !r.sdown && r.connected() && !c.fresh(m, r)
+		if awaitsInfo && c.now.Mono < m.odownSince+selectSome {
 			return m.odownSince + selectSome // it has just been asked
 		}
 		if !d.eligible(k) {
@@ -106,9 +107,9 @@ func (c *Core) streamingUntil(m *master) time.Duration {
 		if !c.mayBeStreaming(r) {
 			return never
 		}
-		some = true
+		anyEligible = true
 	}
-	if !some {
+	if !anyEligible {
 		return never
 	}
 	return m.odownSince + span(m.options.HoldWhileStreaming)
@@ -130,12 +131,11 @@ func (c *Core) acknowledge(in Request) {
 		c.receiveHostStatus(in.ID, m, string(in.Args[4]), in.Args[5])
 		return
 	}
-	local := isLocal(in)
-	if len(in.Args) > 3 && !local {
+	if len(in.Args) > 3 && !isLocal(in) {
 		c.refuse(in.ID, "ERR syntax error")
 		return
 	}
-	m.switches = nil
+	m.forgetSwitches()
 	c.acknowledgeLostWrites(m)
 	c.touch(&m.node)
 	w := &ackWaiter{id: in.ID}

@@ -166,11 +166,5 @@ func (c *Core) possibleVotes(m *master, hasProxies bool) int {
 	if !hasProxies || !m.sdown {
 		return c.usable(m)
 	}
-	votes := 1
-	for _, p := range m.peers {
-		if !p.sdown && !p.mute() && (p.answered || p.saysDown(c)) {
-			votes++
-		}
-	}
-	return votes
+	return 1 + m.countPeersThat(func(p *peer) bool { return p.canVote() && (p.answered || p.saysDown(c)) })
 }

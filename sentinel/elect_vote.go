@@ -23,19 +23,16 @@ func (c *Core) vote(m *master, epoch quorum.Epoch, candidate quorum.RunID) {
 	}
 	// Who is no known peer has never answered E-5's question, so it is taken for an original.
 	p := m.findPeer(string(candidate))
-	if c.maintenanceRefusesVote(m, p) {
+	if c.maintenanceRefusesVote(m, p) || !m.mayVoteUnderRecord(p, epoch) {
 		return
 	}
-	if !m.mayVoteUnderRecord(p, epoch) {
-		return
-	}
-	ask := quorum.Ask{Epoch: epoch, Candidate: candidate, Known: p != nil && p.counts(), Original: p == nil || !p.link.isGosentinel}
-	verdict := m.ballot.Answer(c.now.Mono, ask, c.standing(m))
+	request := quorum.Ask{Epoch: epoch, Candidate: candidate, Known: p != nil && p.counts(), Original: p == nil || !p.link.isGosentinel}
+	verdict := m.ballot.Answer(c.now.Mono, request, c.standing(m))
 	c.touch(&m.instance) // whether it is looked at more often depends on it (G-31)
 	c.counts.Votes[verdict]++
 	switch verdict {
 	case quorum.Refused:
-		if epoch > m.ballot.Epoch && !ask.Original {
+		if epoch > m.ballot.Epoch && !request.Original {
 			m.election.withheldAt = c.now.Mono
 		}
 	case quorum.Stale:
@@ -86,13 +83,13 @@ func (c *Core) standing(m *master) quorum.Standing {
 		Self: c.self(), Config: m.configEpoch, Timing: m.timing(c),
 		SelfLocked: c.selfLocked(m), Extension: c.lockExtension(m),
 	}
-	original, rtt := true, time.Duration(0)
+	isRedisSentinel, rtt := true, time.Duration(0)
 	if p := m.findPeer(string(m.ballot.Vote)); p != nil && p.counts() {
-		original, rtt = !p.link.isGosentinel, p.link.rtt
+		isRedisSentinel, rtt = !p.link.isGosentinel, p.link.rtt
 		s.VotedKnown = true
 		s.VotedDead = p.dead()
 	}
-	s.Lock = s.Timing.Lock(original, rtt)
+	s.Lock = s.Timing.Lock(isRedisSentinel, rtt)
 	return s
 }
 
@@ -118,7 +115,8 @@ func (c *Core) selfLocked(m *master) bool {
 	case f.state == stateWaitStart:
 		return !c.disk.Blocking && !c.tilt // else it begins nothing by its vote, and keeps it from nobody
 	default:
-		return c.freshVotes(m) >= m.need() && c.now.Mono < m.ballot.CastAt()+m.timing(c).Limit()+c.lockExtension(m)
+		hasFreshMajority := c.freshVotes(m) >= m.need()
+		return hasFreshMajority && c.now.Mono < m.ballot.CastAt()+m.timing(c).Limit()+c.lockExtension(m)
 	}
 }
 
@@ -127,15 +125,12 @@ func (c *Core) selfLocked(m *master) bool {
 //
 // Rule: E-34, E-36.
 func (c *Core) freshVotes(m *master) int {
-	n := 0
+	timing := m.timing(c)
+	votes := m.countPeersThat(func(p *peer) bool {
+		return p.voteReply.kind == quorum.VoteGranted && c.now.Mono-p.voteReply.sentAt <= timing.Lease(p.link.rtt)
+	})
 	if m.ballot.Vote == c.self() && m.ballot.Epoch == m.failover.epoch {
-		n++
+		votes++
 	}
-	t := m.timing(c)
-	for _, p := range m.peers {
-		if p.voteReply.kind == quorum.VoteGranted && c.now.Mono-p.voteReply.sentAt <= t.Lease(p.link.rtt) {
-			n++
-		}
-	}
-	return n
+	return votes
 }

@@ -64,10 +64,10 @@ func (c *Core) peerListReply(p *peer, v resp.Value, askedAt time.Duration) {
 }
 
 func (c *Core) rosterPeer(p *peer) roster.Peer {
-	m, now := p.of, c.now.Mono
+	now := c.now.Mono
 	facts := roster.Peer{
 		ID: p.runID, IsDisplaced: p.mute(), Reaches: p.roster.reaches,
-		IsHealthy:      p.connected() && c.tells(p) && p.said.epoch == m.configEpoch && p.said.addr.Same(m.addr),
+		IsHealthy:      p.connected() && c.confirmsConfiguration(p),
 		HasCurrentList: p.roster.on == p.link.cmd.id && now-p.roster.askedAt <= roster.MaxListAge,
 	}
 	switch {
@@ -154,8 +154,8 @@ func (c *Core) mayForgetReplicas(m *master) bool {
 
 // isInSync reports whether r replicates from the master and keeps up.
 func (r *replica) isInSync() bool {
-	m := r.of
-	return !r.sdown && r.reportedOnThisConnection() && r.role == replication.Replica && r.info.LinkUp && !r.stray() && !m.lags(r)
+	hasCurrentInfo := !r.sdown && r.reportedOnThisConnection()
+	return hasCurrentInfo && r.role == replication.Replica && r.info.LinkUp && !r.stray() && !r.of.lags(r)
 }
 
 func (m *master) replicasInSync() (n int) {

@@ -115,10 +115,7 @@ func (c *Core) receiveHostStatus(id ReqID, m *master, runID string, text []byte)
 		c.refuse(id, "ERR Invalid status of a host")
 		return
 	}
-	for _, p := range m.peers {
-		if p.runID != runID {
-			continue
-		}
+	if p := m.findPeer(runID); p != nil {
 		isFirst := c.now.Mono >= p.host.expiresAt
 		p.host.status, p.host.expiresAt = status, c.now.Mono+hostStatusLasts
 		// The peer has dropped any report that arrived before it had discovered this Sentinel.

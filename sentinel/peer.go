@@ -2,6 +2,7 @@ package sentinel
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"gosentinel/internal/base/invariant"
@@ -40,21 +41,18 @@ func (c *Core) introduce(m *master, h hello.Message, from *instance) *peer {
 //
 // Rule: B-430, E-6.
 func (c *Core) admit(m *master, h hello.Message, at replication.Addr, from *instance) *peer {
-	var there *peer
-	for _, other := range m.peers {
-		if other.addr.Same(at) {
-			there = other
-			break
-		}
+	var replaced *peer
+	if k := slices.IndexFunc(m.peers, func(other *peer) bool { return other.addr.Same(at) }); k >= 0 {
+		replaced = m.peers[k]
 	}
 	switch {
 	// Who answers by its own run id holds the address, whatever anybody says.
-	case there != nil && there.proven():
+	case replaced != nil && replaced.proven():
 		c.dropHello(&h, from, "another Sentinel replies at its address")
 		return nil
-	case there == nil && len(m.peers) >= maxPeers:
-		there = c.dispensable(m)
-		if there == nil {
+	case replaced == nil && len(m.peers) >= maxPeers:
+		replaced = c.dispensable(m)
+		if replaced == nil {
 			c.dropHello(&h, from, "the limit of known Sentinels has been reached")
 			return nil
 		}
@@ -72,14 +70,14 @@ func (c *Core) admit(m *master, h hello.Message, at replication.Addr, from *inst
 	// A majority must not shrink because one name takes the place of another.
 	vouched := false
 	switch {
-	case there == nil:
-	case there.addr.Same(at):
-		vouched = there.vouched
-		c.event(event.SentinelInvalidAddr, &there.instance, "")
-		c.removePeer(there)
+	case replaced == nil:
+	case replaced.addr.Same(at):
+		vouched = replaced.vouched
+		c.event(event.SentinelInvalidAddr, &replaced.instance, "")
+		c.removePeer(replaced)
 	default:
-		c.logLine(event.LevelNotice, there.describe(c)+" removed: it never replied, and the limit of known Sentinels has been reached")
-		c.removePeer(there)
+		c.logLine(event.LevelNotice, replaced.describe(c)+" removed: it never replied, and the limit of known Sentinels has been reached")
+		c.removePeer(replaced)
 	}
 	p := c.newPeer(m, addr, h.RunID)
 	p.vouched = p.vouched || vouched
@@ -104,14 +102,14 @@ const (
 //
 // Rule: W-28, E-6.
 func (c *Core) dispensable(m *master) *peer {
-	var found *peer
+	var oldest *peer
 	for _, p := range m.peers {
-		idle := !p.vouched && !p.connected() && c.now.Mono-p.heardAt > 3*c.params.PublishPeriod
-		if idle && (found == nil || p.heardAt < found.heardAt) {
-			found = p
+		isUnused := !p.vouched && !p.connected() && c.now.Mono-p.heardAt > 3*c.params.PublishPeriod
+		if isUnused && (oldest == nil || p.heardAt < oldest.heardAt) {
+			oldest = p
 		}
 	}
-	return found
+	return oldest
 }
 
 // claimed is an address that hellos give a peer which is known at another; the
@@ -134,17 +132,20 @@ func (c *Core) hearMove(m *master, p *peer, h hello.Message, at replication.Addr
 	if p.claim.host != h.IP || p.claim.port != h.Port {
 		p.claim = claimed{h.IP, h.Port, c.now.Mono}
 	}
-	way := &p.link.moves[0]
-	if from == nil {
-		way = &p.link.moves[1] // who publishes to us has reached us
+	isOnChannel := from != nil
+	bucket := &p.link.moves[0]
+	if !isOnChannel {
+		bucket = &p.link.moves[1] // a flood on the channels must not block a move that the peer sends directly
 	}
-	// Said on a channel, where anybody may say it.
-	if p.proven() && from != nil && !at.Same(p.link.users[0].addr) {
-		steady := 3 * c.params.PublishPeriod / 2
-		if now := c.now.Mono; now-p.claim.since < steady || now-p.link.namedAt < steady {
+	// All masters share the link, so its first user has the address that the proof is about.
+	if p.proven() && isOnChannel && !at.Same(p.link.users[0].addr) {
+		steady := 3 * c.params.PublishPeriod / 2 // a peer that has not moved sends a hello in this time
+		isNewClaim := c.now.Mono-p.claim.since < steady
+		isContradicted := c.now.Mono-p.link.namedAt < steady
+		if isNewClaim || isContradicted {
 			return
 		}
-	} else if !way.Take(c.now.Mono, time.Second, moveBurst) {
+	} else if !bucket.Take(c.now.Mono, time.Second, moveBurst) {
 		return
 	}
 	addr, ok := c.address(h.IP, h.Port)
@@ -165,29 +166,29 @@ const moveBurst = 2
 // movePeer gives a peer its new address, under every master that knows it.
 func (c *Core) movePeer(m *master, p *peer, addr replication.Addr) {
 	// Read before the loop gives all the new address.
-	others, elsewhere := 0, !p.link.users[0].addr.Same(addr)
-	for _, u := range p.link.users {
-		invariant.That(u.runID == p.runID, "B-121", "moving a link that another peer uses")
-		c.changeAddr(u, addr)
-		u.peer.hello = "" // its repetition is none: it tells another address
+	otherMasters, isNewAddress := 0, !p.link.users[0].addr.Same(addr)
+	for _, user := range p.link.users {
+		invariant.That(user.runID == p.runID, "B-121", "moving a link that another peer uses")
+		c.changeAddr(user, addr)
+		user.peer.hello = "" // its repetition is none: it tells another address
 		// Somebody may have been there and not answered in time, so it goes on counting (E-6).
-		u.peer.vouched = u.peer.vouched || p.link.unanswered(c)
-		c.changeMaster(u.of)
-		c.touch(&u.of.node) // whom it shared its old address with, or shares the new one, has a vote or none
-		if u.of != m {
-			others++
+		user.peer.vouched = user.peer.vouched || p.link.unanswered(c)
+		c.changeMaster(user.of)
+		c.touch(&user.of.node) // whom it shared its old address with, or shares the new one, has a vote or none
+		if user.of != m {
+			otherMasters++
 		}
 	}
 	p.link.namedAt = c.now.Mono
 	// What was learnt of the process at the old address says nothing of this one.
-	if elsewhere {
+	if isNewAddress {
 		p.link.proof, p.link.identified = proofNone, false
 		c.renewLink(p.link)
 		c.restartClocks(p.link)
 	}
-	if others > 0 {
+	if otherMasters > 0 {
 		c.event(event.SentinelAddressUpdate, &p.instance,
-			fmt.Sprintf(" %d additional matching instances", others))
+			fmt.Sprintf(" %d additional matching instances", otherMasters))
 	}
 }
 
@@ -202,4 +203,14 @@ func (c *Core) removePeer(p *peer) {
 	c.retire(&p.instance)
 	c.changeMaster(m)
 	c.touch(&m.node)
+}
+
+// countPeersThat counts the peers of m that satisfy a condition.
+func (m *master) countPeersThat(matches func(*peer) bool) (count int) {
+	for _, p := range m.peers {
+		if matches(p) {
+			count++
+		}
+	}
+	return count
 }

@@ -47,7 +47,9 @@ func (c *Core) peerReason(p *peer, reason refusal.Unacknowledged) string {
 // canDeliver reports whether d can be sent to p now.
 func (p *peer) canDeliver(d *delivery) bool {
 	l := p.link
-	return p.connected() && l.kindOn == l.cmd.id && l.isGosentinel && !p.mute() && d.SentOn != l.deliveryConn()
+	isGosentinel := p.connected() && l.kindOn == l.cmd.id && l.isGosentinel // shown on this connection
+	isInFlight := d.SentOn == l.deliveryConn()
+	return isGosentinel && !p.mute() && !isInFlight
 }
 
 // deliver sends d after this Sentinel's own change is on disk.
@@ -85,25 +87,25 @@ func isLocal(in Request) bool { return equalFold(string(in.Args[len(in.Args)-1])
 // adds them to those that w waits for.
 //
 // Rule: B-441, G-61, G-84.
-func (c *Core) forward(w *ackWaiter, m *master, in Request, f forwarding.Command) {
+func (c *Core) forward(w *ackWaiter, m *master, in Request, cmd forwarding.Command) {
 	if isLocal(in) {
 		return
 	}
-	f.Words = []string{strings.ToUpper(in.Command.Name), m.name} // the name replaces *
+	cmd.Words = []string{strings.ToUpper(in.Command.Name), m.name} // the name replaces *
 	for _, a := range in.Args[3:] {
-		f.Words = append(f.Words, string(a))
+		cmd.Words = append(cmd.Words, string(a))
 	}
-	f.Expires, f.Switches = c.now.Mono+forwarding.Lifetime, m.switched.count
+	cmd.Expires, cmd.Switches = c.now.Mono+forwarding.Lifetime, m.switched.count
 	for _, p := range m.peers {
 		if !p.counts() {
 			continue
 		}
-		out, d := &p.link.deliveries, &delivery{Delivery: forwarding.Delivery{Command: f, SentAt: c.now.Mono}}
-		d.Words = slices.Clone(f.Words) // a trace cannot save slices that share memory
+		out, d := &p.link.deliveries, &delivery{Delivery: forwarding.Delivery{Command: cmd, SentAt: c.now.Mono}}
+		d.Words = slices.Clone(cmd.Words) // a trace cannot save slices that share memory
 		if out.commands == nil {
 			out.commands = map[string][]*delivery{}
 		}
-		rest := slices.DeleteFunc(out.commands[m.name], func(old *delivery) bool { return slices.Equal(old.Words, f.Words) })
+		rest := slices.DeleteFunc(out.commands[m.name], func(old *delivery) bool { return slices.Equal(old.Words, cmd.Words) })
 		out.commands[m.name] = append(rest, d)
 		c.sendCommand(p, d)
 		w.add(p, d)
@@ -173,7 +175,9 @@ func (c *Core) retryDeliveries(m *master) {
 	for _, p := range m.peers {
 		c.retryCommands(p)
 		// Maintenance is renewed while it lasts: the peer may have removed and re-added m.
-		if d := p.maintenanceDelivery(); m.leadsFamily() && (c.inMaintenance(m) || d != nil && c.outstanding(m, d) && d.AckedOn == 0) {
+		d := p.maintenanceDelivery()
+		isUnacknowledged := d != nil && c.outstanding(m, d) && d.AckedOn == 0
+		if m.leadsFamily() && (c.inMaintenance(m) || isUnacknowledged) {
 			c.tellMaintenance(p)
 		}
 	}

@@ -44,14 +44,14 @@ func (w *ackWaiter) due(*Core) time.Duration { return w.deadline }
 
 func (w *ackWaiter) act(c *Core) {
 	for ; w.settled < len(w.awaited) && c.now.Mono < w.deadline; w.settled++ {
-		x := w.awaited[w.settled]
-		if state, _ := c.ackStatus(x.peer, x.delivery); state == forwarding.Awaited {
+		entry := w.awaited[w.settled]
+		if state, _ := c.ackStatus(entry.peer, entry.delivery); state == forwarding.Awaited {
 			return
 		}
 	}
 	c.drop(w)
-	for _, x := range w.awaited {
-		x.delivery.waiter = nil
+	for _, entry := range w.awaited {
+		entry.delivery.waiter = nil
 	}
 	reply := Respond{ID: w.id, Value: w.logAndBuildReply(c)}
 	if w.saved {
@@ -70,10 +70,10 @@ func (w *ackWaiter) act(c *Core) {
 func (w *ackWaiter) logAndBuildReply(c *Core) resp.Value {
 	var outcome forwarding.Outcome
 	missing, named := map[*master]int{}, map[*link]bool{}
-	for _, x := range w.awaited {
-		m, d := x.peer.of, x.delivery
-		state, reason := c.ackStatus(x.peer, d)
-		if x.peer.gone || !d.IsMissing(state) {
+	for _, entry := range w.awaited {
+		m, d := entry.peer.of, entry.delivery
+		state, reason := c.ackStatus(entry.peer, d)
+		if entry.peer.gone || !d.IsMissing(state) {
 			continue
 		}
 		if outcome.Command == nil {
@@ -84,9 +84,9 @@ func (w *ackWaiter) logAndBuildReply(c *Core) resp.Value {
 			outcome.DefeatedFor, outcome.Command = m.familyName(), &d.Command
 		}
 		outcome.HasFailed = outcome.HasFailed || state == forwarding.Failed || state == forwarding.Awaited
-		if !named[x.peer.link] && len(outcome.Reasons) < reasonsTold {
-			named[x.peer.link] = true
-			outcome.Reasons = append(outcome.Reasons, c.peerReason(x.peer, reason))
+		if !named[entry.peer.link] && len(outcome.Reasons) < reasonsTold {
+			named[entry.peer.link] = true
+			outcome.Reasons = append(outcome.Reasons, c.peerReason(entry.peer, reason))
 		}
 	}
 	if outcome.Command == nil {

@@ -26,7 +26,9 @@ import (
 // Rule: B-436.
 func (c *Core) removeDuplicates(l *link) {
 	quiet := 2 * c.params.PublishPeriod // a running Sentinel would have sent two hellos
-	if c.tilt || l.proof == proofGiven || l.seenAt != never || c.now.Mono-l.knownAt < quiet || !c.isOwnAddress(l) {
+	isAlive := l.proof == proofGiven || l.seenAt != never
+	isTooEarly := c.tilt || c.now.Mono-l.knownAt < quiet // during TILT, elapsed time is no evidence
+	if isAlive || isTooEarly || !c.isOwnAddress(l) {
 		return
 	}
 	for _, i := range l.users {
