@@ -8,8 +8,8 @@ import (
 	"gosentinel/sentinel/event"
 )
 
-// hearOwn looks at a hello with our run id: one of ours, which every instance
-// sends back, says where we are.
+// hearOwn checks a hello that has this Sentinel's run ID. Normally it is an echo. With a foreign address, it comes
+// from another process with the same ID, usually because sentinel.conf was copied, and causes a warning.
 //
 // Rule: B-421, B-932.
 func (c *Core) hearOwn(payload []byte) {
@@ -23,10 +23,10 @@ func (c *Core) hearOwn(payload []byte) {
 	}
 }
 
-// isOurs reports whether we announce ourselves so, or have lately.
+// isOurs reports whether ip and port may be an address that this Sentinel has announced.
 func (c *Core) isOurs(ip, port []byte) bool {
 	if c.now.Mono < c.movedAt+discoveryPeriods*c.params.PublishPeriod {
-		return true // what we said before may be under way
+		return true // the announced address has just changed, and older hellos may be in flight
 	}
 	var b [8]byte
 	if !bytes.Equal(port, strconv.AppendInt(b[:0], int64(c.helloPort()), 10)) {
@@ -38,10 +38,10 @@ func (c *Core) isOurs(ip, port []byte) bool {
 	return len(c.ownIPs) == 0 || c.ownIPs[string(ip)]
 }
 
-// maxOwnIPs bounds the addresses of ours that are remembered; a host has few.
+// maxOwnIPs limits the local IPs that are remembered.
 const maxOwnIPs = 64
 
-// noteOwnIP remembers an address of ours, as a connection has it.
+// noteOwnIP remembers the local IP of a connection. Without announce-ip, hellos carry that IP, so isOurs must know it.
 func (c *Core) noteOwnIP(ip string) {
 	if ip == "" || c.ownIPs[ip] {
 		return
@@ -59,7 +59,7 @@ func (c *Core) noteOwnIP(ip string) {
 	}
 }
 
-// endClone tells the log that the other has not been heard any more.
+// endClone logs that the process with this Sentinel's run ID has stopped sending hellos.
 //
 // Rule: B-932.
 func (c *Core) endClone() {

@@ -8,9 +8,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A hello with our run id that is none of ours is told once a minute, and its end
-// once. Those of ours, from any of our addresses, are not, nor those on their way
-// when we change what we announce. Rule: B-932.
+// Another process's hellos with this Sentinel's run ID are logged once a minute, and their end once. Echoes from any
+// local address are not, nor are those in flight when the announced address changes.
+//
+// Rule: B-932.
 func TestAnotherProcessWithOurRunIDIsTold(t *testing.T) {
 	boot := watched("mm", "10.0.0.1", 6379, 2)
 	boot.Port = 26379

@@ -48,7 +48,8 @@ func (c *Core) resolveDeclared(m *master, e conf.Endpoint) (replication.Addr, bo
 	return addr, usable
 }
 
-// isUndeclared reports whether there is a list, and addr is not in it.
+// isUndeclared reports whether there is a list and addr is certainly not in it. An entry that is unusable or still
+// unresolved might refer to addr, so it counts as a match.
 func (c *Core) isUndeclared(list conf.AddressList, addr replication.Addr) bool {
 	return list != "" && !slices.ContainsFunc(list.Endpoints(), func(e conf.Endpoint) bool {
 		declared, usable := c.addressAsKnown(e.Host, e.Port)
@@ -57,6 +58,8 @@ func (c *Core) isUndeclared(list conf.AddressList, addr replication.Addr) bool {
 	})
 }
 
+// removeUndeclaredServer removes at most one replica that the declared list or the expected count shows to be
+// obsolete. It stops there because the removal changes the slice.
 func (c *Core) removeUndeclaredServer(m *master) {
 	for _, r := range m.replicas {
 		// While the master is healthy and was seen after the replica failed, the replica has no data of its own.
@@ -80,6 +83,8 @@ func (c *Core) removeUndeclaredServer(m *master) {
 	}
 }
 
+// removeUndeclaredPeer removes at most one dead peer that the expected count or the declared list shows to be
+// obsolete. isSettled says that the master is healthy and a majority confirms the configuration.
 func (c *Core) removeUndeclaredPeer(m *master, isSettled bool) {
 	for _, p := range m.peers {
 		var reason string
@@ -99,6 +104,8 @@ func (c *Core) removeUndeclaredPeer(m *master, isSettled bool) {
 	}
 }
 
+// recognition counts the Sentinels that are known to count this one as a voter. The readiness probe waits for them, so
+// that a rollout does not stop the next Sentinel before this one can take its place in an election.
 func (m *master) recognition() status.Recognition {
 	r := status.Recognition{Confirmed: 1}
 	if m.options.Peers != "" {

@@ -15,45 +15,45 @@ import (
 //
 // Rule: election.md section 2.
 type election struct {
-	attempts           int           // in this outage
-	lastAttempt        time.Duration // never
-	hopeless           bool          // no replica was eligible when last looked at
-	changedAt          time.Duration // when that last changed; never
-	hurried            int           // attempts in a row that came soon after the one before (E-16)
-	lost               int           // in a row
-	expired            int           // elections that timed out in this outage
-	pauseUntil         time.Duration // no start before; never
-	votedForOther      bool          // another was voted for in this outage, here or elsewhere (E-54)
-	long               bool          // that pause is the one after a failed attempt
-	told               time.Duration // the pause that was logged; never
-	shortened          int           // how often a replica that became eligible cut it (E-58)
-	enough             bool          // as many replicas were fit as min-good-replicas asks for, when last looked at
-	restorable         bool          // the master itself was the server to promote, when last looked at
-	spared             int           // attempts given up since sparedAt, for the master had recovered (E-34)
-	sparedAt           time.Duration // never
-	withheldAt         time.Duration // when the vote lock last refused a gosentinel peer; 0 = never
-	failed             map[quorum.RunID]bool
-	startAt            time.Duration // as last computed, for due
-	awaitsVoteRequests bool          // that waits for the answers to a better placed peer to leave
+	attempts           int                   // started in this outage
+	lastAttempt        time.Duration         // the start of the latest attempt; never = none
+	hopeless           bool                  // no server could be promoted at the last evaluation
+	changedAt          time.Duration         // when that last changed; never = it has not
+	hurried            int                   // consecutive attempts that closely followed the previous one
+	lost               int                   // consecutive lost elections, which lengthen the backoff
+	expired            int                   // elections that timed out in this outage
+	pauseUntil         time.Duration         // no attempt starts before this time; never = no pause
+	votedForOther      bool                  // another candidate has had a vote since the last switch
+	long               bool                  // the pause follows a failed attempt, not a lost election
+	told               time.Duration         // the pauseUntil that was last logged
+	shortened          int                   // how often a newly eligible server has shortened a pause
+	enough             bool                  // min-good-replicas was met at the last evaluation
+	restorable         bool                  // the master itself was the server to promote at the last evaluation
+	spared             int                   // attempts aborted since sparedAt because the master recovered
+	sparedAt           time.Duration         // the first of those aborts; never = none
+	withheldAt         time.Duration         // when the vote lock last refused a gosentinel peer; 0 = never
+	failed             map[quorum.RunID]bool // candidates whose attempt failed; they rank last
+	startAt            time.Duration         // the planned start of the next attempt; farAway = none
+	awaitsVoteRequests bool                  // the master is in Core.awaitingVoteRequests
 }
 
 // candidacy is the part of a failover that its election records.
 type candidacy struct {
-	voteSeq Seq // the write that settles our own vote
-	voters  int // most voters known at any moment of it (E-18)
+	voteSeq Seq // the disk write that saves this Sentinel's own vote
+	voters  int // the most voters known at any time during the attempt
 }
 
 func (e *election) reset() {
 	*e = election{lastAttempt: never, pauseUntil: never, told: never, startAt: farAway, changedAt: never, sparedAt: never}
 }
 
-// outageOver forgets the attempts of an outage that is over: the next one begins as if there
-// had been none.
+// outageOver clears the attempt counters and the pause, so that the next outage starts without a backoff.
 func (e *election) outageOver() {
 	e.attempts, e.lost, e.expired, e.pauseUntil, e.long = 0, 0, 0, never, false
 }
 
-// noteRecovery counts an attempt that was aborted because the master responded again.
+// noteRecovery counts an attempt that was aborted because the master responded again. Such aborts are limited per
+// period, so that a flapping master is failed over eventually.
 func (c *Core) noteRecovery(m *master) {
 	e := &m.election
 	if c.now.Mono > e.sparedAt+m.timing(c).AttemptGap() {
@@ -73,7 +73,8 @@ func (e *election) noteLost() { e.lost++ }
 // forgetCandidate discards the failed attempts of a peer that is removed.
 func (e *election) forgetCandidate(id quorum.RunID) { delete(e.failed, id) }
 
-// notePeerVote records whether a peer has voted for another Sentinel in this outage.
+// notePeerVote records that a peer has voted for another Sentinel while m is down. A replica that then becomes a
+// master may have been promoted by that Sentinel, and is preferred because it may already accept writes.
 //
 // Rule: E-54.
 func (c *Core) notePeerVote(m *master, leader quorum.RunID, epoch quorum.Epoch) {
@@ -82,8 +83,8 @@ func (c *Core) notePeerVote(m *master, leader quorum.RunID, epoch quorum.Epoch) 
 	}
 }
 
-// markFailed remembers that an attempt of id came to nothing. Who is no peer has
-// no rank to lose.
+// markFailed records that an attempt of the candidate id has failed, so that others go first next time. Unknown
+// candidates are ignored: they have no rank, and would let the set grow without limit.
 //
 // Rule: E-11, E-58.
 func (c *Core) markFailed(m *master, id quorum.RunID) {
@@ -97,22 +98,24 @@ func (c *Core) markFailed(m *master, id quorum.RunID) {
 	e.failed[id] = true
 }
 
-// self is our run id as a candidate.
+// self returns this Sentinel's run ID as a candidate.
 func (c *Core) self() quorum.RunID { return quorum.RunID(c.myID) }
 
-// stepElection starts an attempt when it is time, or counts the votes of one.
+// stepElection starts an attempt if one is due, or counts the votes of the attempt in progress.
 func (c *Core) stepElection(m *master) {
 	e := &m.election
 	switch m.failover.state {
 	case stateNone:
 		kind := automatic
 		switch {
-		// In ODOWN an ordinary failover ends a dispute too: its epoch is above the disputed one.
+		// In ODOWN, an ordinary failover also ends a dispute, because its epoch is above the disputed one.
 		case m.odown:
+		// The master has moved, or is stuck in a switchover, without an election.
 		case c.followSince(m) != never, c.stuckSince(m) != never, m.cutOverSince() != never:
 			if !m.ofCluster() {
 				kind = ofHandover
 			}
+		// The master is up, but a new epoch must confirm it or change its synchronous record.
 		case m.disputed != never, c.unconfirmed(m), m.sync.changeNeeded:
 			kind = ofDispute
 		}
@@ -126,6 +129,7 @@ func (c *Core) stepElection(m *master) {
 	}
 }
 
+// electionDue returns when stepElection must run next if no input arrives.
 func (c *Core) electionDue(m *master) time.Duration {
 	switch m.failover.state {
 	case stateNone:
@@ -136,9 +140,8 @@ func (c *Core) electionDue(m *master) time.Duration {
 	return farAway
 }
 
-// warnIfOutOfEpochs reports whether no newer epoch is left to stand in, which is logged
-// once: epochs do not begin again at 0, where every vote ever given would be
-// taken for a newer one.
+// warnIfOutOfEpochs reports whether no higher epoch is left for an election, and logs that once. Epochs must not wrap
+// to 0, because every earlier vote would then look newer than the current ones.
 //
 // Rule: E-15, S-5.
 func (c *Core) warnIfOutOfEpochs(m *master) bool {
@@ -153,16 +156,15 @@ func (c *Core) warnIfOutOfEpochs(m *master) bool {
 	return true
 }
 
-// hasOriginal reports whether an original is among the voters. It would hold
-// off for two failover-timeouts after a vote for us, so a Sentinel that sees no
-// good replica lets it go first: it asks within a second of its ODOWN.
+// hasOriginal reports whether a connected peer that can vote is a Redis Sentinel. After voting for this Sentinel, such
+// a peer starts no failover for two failover timeouts, so attempts that are likely to fail must leave it room.
 //
 // Rule: E-14, E-58.
 func (m *master) hasOriginal() bool {
 	return slices.ContainsFunc(m.peers, func(p *peer) bool { return !p.link.isGosentinel && p.connected() && p.canVote() })
 }
 
-// tellPause logs, once for each, a long pause that holds us back.
+// tellPause logs the pause after a failed attempt, once per pause and in Redis Sentinel's words.
 //
 // Rule: B-701.
 func (c *Core) tellPause(m *master) {
@@ -175,8 +177,7 @@ func (c *Core) tellPause(m *master) {
 	c.logLine(event.LevelNotice, "Next failover delay: I will not start a failover before "+until.Format(time.ANSIC))
 }
 
-// usable is the number of Sentinels that are not down and may vote, ourselves
-// included.
+// usable counts the Sentinels that are up and can vote, including this one.
 //
 // Rule: B-622, E-6.
 func (c *Core) usable(m *master) int { return 1 + m.countPeersThat((*peer).canVote) }
@@ -184,7 +185,7 @@ func (c *Core) usable(m *master) int { return 1 + m.countPeersThat((*peer).canVo
 // canVote reports whether p is not SDOWN and its replies count as its own.
 func (p *peer) canVote() bool { return !p.sdown && !p.mute() }
 
-// rank is how many better placed peers go first.
+// rank counts the peers that start an election before this Sentinel. Starting one slot apart avoids split votes.
 //
 // Rule: E-12, E-13.
 func (c *Core) rank(m *master) int {
@@ -195,10 +196,9 @@ func (c *Core) rank(m *master) int {
 	return rank
 }
 
-// better are the better placed peers.
+// better returns the peers that start an election before this Sentinel. Sentinels whose last attempt failed go after
+// all others, so that one that cannot succeed does not block the rest. Within each group, the lower run ID goes first.
 func (c *Core) better(m *master) iter.Seq[*peer] {
-	// Who has just tried in vain comes after all who have not, by run id within
-	// each group: the next best takes over, and nobody tries for ever.
 	selfFailed := m.election.failed[c.self()]
 	return func(yield func(*peer) bool) {
 		for _, p := range m.peers {
@@ -219,8 +219,8 @@ func (c *Core) better(m *master) iter.Seq[*peer] {
 	}
 }
 
-// attentive reports whether p is connected and owes no PING reply for more
-// than two ping periods.
+// attentive reports whether p is connected and has no PING outstanding for over two ping periods. This detects an
+// unresponsive peer well before SDOWN, so that elections do not wait for its slot.
 func (c *Core) attentive(p *peer) bool {
 	l := p.link
 	if !p.connected() {
@@ -229,10 +229,12 @@ func (c *Core) attentive(p *peer) bool {
 	return !l.waits || c.now.Mono-l.pendingSince <= 2*l.pingPeriod(c)
 }
 
-// slowWrite is how long a write may take before its Sentinel starts later (E-14).
+// slowWrite is the duration of a disk write above which this Sentinel starts elections one slot later, so that a peer
+// with a faster disk leads.
 const slowWrite = 250 * time.Millisecond
 
-// slot is the time between two ranks.
+// slot returns the time between the starts of two ranks. It grows with the slowest round trip to a ranked peer,
+// because one candidate's vote requests must arrive before the next candidate starts.
 func (c *Core) slot(m *master) time.Duration {
 	slowestRTT := time.Duration(0)
 	for _, p := range m.peers {
@@ -243,7 +245,7 @@ func (c *Core) slot(m *master) time.Duration {
 	return quorum.Slot(slowestRTT)
 }
 
-// start begins an attempt: a new epoch, our own vote, and requests to all.
+// start begins a failover attempt in a new epoch, votes for this Sentinel and requests the peers' votes.
 //
 // Rule: E-15, B-701.
 func (c *Core) start(m *master, kind failoverKind) {
@@ -251,8 +253,8 @@ func (c *Core) start(m *master, kind failoverKind) {
 	invariant.That(m.failover.state == stateNone, "B-701", "starting a failover of %s while another is in state %s", m.name, m.failover.state)
 	invariant.That(kind.isManual() || !c.tilt && !c.disk.Blocking, "E-10", "starting a failover of %s during TILT or a stalled disk write", m.name)
 	c.endRest(m)
-	// What is left of the last failover belongs to its epoch: no order of it may
-	// be given in the new one.
+	// Unfinished work of the previous failover belongs to its epoch, so none of its commands may be sent in the new
+	// one.
 	epoch := c.advanceEpoch(m)
 	invariant.That(epoch > m.configEpoch, "E-60", "starting a failover of %s in epoch %d, but its config epoch is %d", m.name, epoch, m.configEpoch)
 	c.changeMaster(m)
@@ -273,13 +275,13 @@ func (c *Core) start(m *master, kind failoverKind) {
 	c.standForVotes(m)
 }
 
-// standForVotes casts our own vote in the failover epoch and opens the poll.
+// standForVotes casts this Sentinel's own vote in the failover epoch, and makes the vote requests due.
 func (c *Core) standForVotes(m *master) {
 	f := &m.failover
 	invariant.That(f.state == stateWaitStart, "E-15", "requesting votes for %s in state %s", m.name, f.state)
 	m.ballot.CastSelf(c.now.Mono, f.epoch, c.self())
 	c.changeMaster(m)
-	// Requests leave at once, while this is being written; counting waits for it.
+	// The requests are sent while the vote is being saved. Only the count waits for the write.
 	f.voteSeq = c.seq
 	c.recordVote(m, c.self(), f.epoch)
 	for _, p := range m.peers {
@@ -289,33 +291,34 @@ func (c *Core) standForVotes(m *master) {
 		c.touch(&r.instance)
 	}
 	f.voters = m.voters()
-	// Who is known only to others votes too: the votes of those that we happen to
-	// know are no majority.
+	// During discovery, Sentinels that only peers know are voters too. A majority of the known ones may not be a
+	// majority.
 	if c.discovering(m) {
 		reported, _ := c.census(m)
-		f.voters = max(f.voters, reported) // those too that only others know
+		f.voters = max(f.voters, reported)
 	}
 	c.awaitWrite(m)
 	c.touch(&m.instance)
 	c.touch(&m.node)
 }
 
-// waiting is a master of which something is being written.
+// waiting is a master that must be evaluated again when the disk write seq has finished.
 type waiting struct {
 	seq   Seq
 	m     *master
-	epoch quorum.Epoch // of the vote for it then
+	epoch quorum.Epoch // the epoch of its last vote when the write was requested
 }
 
-// ownVoteCounts reports whether our own vote is on disk, and nobody counts any more on
-// our having none.
+// ownVoteCounts reports whether this Sentinel's own vote may be counted. It must be on disk, or a restart could allow
+// a second vote in the epoch. All leases must have ended, because each guarantees a proxy that this Sentinel does not
+// vote.
 //
 // Rule: E-30, E-43, S-3, P-23.
 func (c *Core) ownVoteCounts(m *master) bool {
 	return m.failover.voteSeq <= c.durableSeq && c.now.Mono >= c.leasedUntil(m)
 }
 
-// voters gives the candidate's view of the poll.
+// voters returns the state of each peer's vote, as the input of quorum.Count.
 func (c *Core) voters(m *master) []quorum.Voter {
 	voters := make([]quorum.Voter, 0, len(m.peers))
 	for _, p := range m.peers {
@@ -341,21 +344,23 @@ func (m *master) raiseVoterCount() {
 	}
 }
 
-// need is how many votes this attempt needs: its voters are the most peers
-// known at any moment of it.
+// need returns the number of votes that this attempt needs. It uses the most voters known at any time during the
+// attempt, so that removing a peer cannot lower the majority.
 //
 // Rule: E-18, S-4.
 func (m *master) need() int {
 	return quorum.Need(max(m.failover.voters, m.voters()), m.options.Quorum)
 }
 
-// votes is how many have voted for us in this attempt, ourselves included.
+// votes counts the votes for this Sentinel in this attempt, including its own.
 //
 // Rule: E-31.
 func (m *master) votes() int {
 	return 1 + m.countPeersThat(func(p *peer) bool { return p.voteReply.kind == quorum.VoteGranted })
 }
 
+// grace returns how long a peer may leave a vote request unanswered in a contested election before its vote is written
+// off.
 func (c *Core) grace(m *master) time.Duration {
 	slowestRTT := time.Duration(0)
 	for _, p := range m.peers {
@@ -364,15 +369,14 @@ func (c *Core) grace(m *master) time.Duration {
 	return quorum.Grace(slowestRTT, m.election.lost)
 }
 
-// countVotes decides an election as soon as it can be. Votes that came while
-// we slept, in TILT say, until the election was over elect nobody: the master
-// may be back for long.
+// countVotes ends the election as soon as it is won, lost or expired. In an automatic failover, a majority that is
+// counted only after the deadline, for example after TILT, does not win: the master may have recovered long ago.
 //
 // Rule: E-31, E-33, E-34, B-710, S-4.
 func (c *Core) countVotes(m *master) {
 	f := &m.failover
 	outcome := quorum.Count(m.need(), c.ownVoteCounts(m), c.voters(m), c.grace(m))
-	// A failover by hand has no time limit: whoever asked for it is waiting.
+	// A manual failover has no time limit, because the operator wants it even if the master is up.
 	over := c.now.Mono >= c.electionEnd(m)
 	if outcome == quorum.Won && (!over || !f.kind.hasTimeLimit()) {
 		c.elected(m)
@@ -395,12 +399,13 @@ func (c *Core) countVotes(m *master) {
 	}
 }
 
-// electionEnd is when votes come too late.
+// electionEnd returns the first time at which votes are too late.
 func (c *Core) electionEnd(m *master) time.Duration {
 	return m.failover.startedAt + m.timing(c).Election() + 1
 }
 
-// countDue is when the count may change without an input.
+// countDue returns the next time at which the outcome can change without an input: the election or the last lease
+// ends, or an unanswered or withheld vote is written off.
 func (c *Core) countDue(m *master) time.Duration {
 	due := c.nextOf(c.electionEnd(m), c.leasedUntil(m))
 	grace := c.grace(m)
@@ -418,7 +423,7 @@ func (c *Core) countDue(m *master) time.Duration {
 	return due
 }
 
-// lostElection gives up an attempt that cannot be won, and prepares the next.
+// lostElection ends an attempt that cannot be won. The random backoff keeps rivals from splitting the votes again.
 //
 // Rule: E-37.
 func (c *Core) lostElection(m *master) {
@@ -429,12 +434,13 @@ func (c *Core) lostElection(m *master) {
 	c.endAttempt(m)
 	e := &m.election
 	e.lost++
-	// A pause of milliseconds is nothing to log, and no eligible replica need cut it.
+	// This pause is too short to be logged or shortened.
 	e.long = false
 	e.pauseUntil = c.now.Mono + m.timing(c).BackOff(e.lost, c.slot(m), isWithheld, c.rng.Duration)
 }
 
-// attemptFailed ends an attempt that ran and came to nothing.
+// attemptFailed ends an attempt that timed out or could not promote a server. This Sentinel then pauses and ranks
+// last, so that its peers get a turn. Clusters and synchronous groups limit the pause, because they can retry sooner.
 //
 // Rule: E-58, B-702.
 func (c *Core) attemptFailed(m *master, pause time.Duration) {
@@ -449,7 +455,7 @@ func (c *Core) attemptFailed(m *master, pause time.Duration) {
 		m.sync.postponeRetry(c.now.Mono)
 	}
 	e.pauseUntil, e.long = c.now.Mono+pause, true
-	// Only one that becomes eligible after this cuts the pause: none of these could be promoted.
+	// This is the baseline for shortenPause. The servers that are eligible now did not help, so only a change counts.
 	d := c.decision(m)
 	for k, r := range m.replicas {
 		r.eligible = d.eligible(k)
@@ -457,8 +463,9 @@ func (c *Core) attemptFailed(m *master, pause time.Duration) {
 	e.enough, e.restorable = c.enoughGood(m), d.chosen() == &m.instance
 }
 
-// shortenPause lets a failed attempt be repeated soon after a replica has
-// become eligible, or as many as are asked for.
+// shortenPause ends the pause after a failed attempt early if a retry may now succeed: a server has become eligible,
+// or min-good-replicas is newly met. The remaining pause doubles each time, so that a flapping replica cannot cause a
+// stream of elections.
 //
 // Rule: E-58.
 func (c *Core) shortenPause(m *master) {
@@ -470,7 +477,7 @@ func (c *Core) shortenPause(m *master) {
 	restorable := d.chosen() == &m.instance
 	hasImproved := enough && !e.enough || restorable && !e.restorable
 	e.enough, e.restorable = enough, restorable
-	// All are looked at, the first found or not: each is to cut the pause once only.
+	// The loop updates every replica, so that each change shortens the pause only once.
 	for k, r := range m.replicas {
 		isEligible := d.eligible(k)
 		hasImproved = hasImproved || isEligible && !r.eligible

@@ -6,7 +6,8 @@ import (
 	"gosentinel/quorum"
 )
 
-// admission holds the elections that wait until the peers have replied to earlier ones.
+// admission holds the elections that wait until the peers have replied to earlier ones. Votes expire, so in a mass
+// failover an unbounded backlog of requests would make every election fail.
 //
 // Rule: E-19.
 type admission struct {

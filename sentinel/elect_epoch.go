@@ -9,29 +9,27 @@ import (
 	"gosentinel/sentinel/event"
 )
 
-// epochEvery is the least time between two adoptions of a current epoch that is
-// only heard of: each is an event, a script and a write, and whoever may
-// publish on a hello channel can make thousands of epochs a second.
+// epochEvery is the minimum time between two adoptions of a current epoch from hellos. Each costs an event, a script
+// run and a disk write, and any client that may publish could announce thousands of epochs per second.
 const epochEvery = time.Second
 
-// heardEpoch is the highest current epoch that hellos tell. Hellos of a new
-// configuration, and own attempts, take it over at once; else it is adopted
-// once each epochEvery. It is a node: it adopts what has waited. The zero value
-// has heard of none.
+// heardEpoch is the highest current epoch that hellos have announced. It is adopted at most once per epochEvery,
+// unless a new configuration or an election needs it immediately. It implements node, so the core runs a postponed
+// adoption when it is due.
 //
 // Rule: B-431, S-5.
 type heardEpoch struct {
 	place
 	epoch quorum.Epoch
-	by    *master       // whose hello told it
-	next  time.Duration // not adopted before
+	by    *master       // the master that the hello was about
+	next  time.Duration // the earliest time of the next adoption
 }
 
 // epochState is the current epoch and what has been received and logged about it.
 type epochState struct {
 	epoch quorum.Epoch // current_epoch
 	heard heardEpoch
-	// toldEpochs: that no epochs are left has been logged.
+	// toldEpochs says that the exhaustion of epochs has been logged.
 	toldEpochs bool
 }
 
@@ -48,7 +46,7 @@ func (h *heardEpoch) due(c *Core) time.Duration {
 	return h.next
 }
 
-// hearEpoch takes the current epoch of a hello about m.
+// hearEpoch records the current epoch of a hello about m, and adopts it now or when the rate limit allows.
 //
 // Rule: B-431.
 func (c *Core) hearEpoch(e quorum.Epoch, m *master) {
@@ -58,28 +56,29 @@ func (c *Core) hearEpoch(e quorum.Epoch, m *master) {
 	}
 	h.epoch, h.by = e, m
 	if h.next <= c.now.Mono {
-		c.adoptHeard() // before what else the hello tells
+		c.adoptHeard() // +new-epoch precedes the events of the hello's configuration
 		return
 	}
 	c.touch(h)
 }
 
-// adoptHeard adopts the highest epoch that hellos have told.
+// adoptHeard adopts the highest epoch that hellos have announced, regardless of the rate limit.
 func (c *Core) adoptHeard() {
 	h := &c.heard
 	if h.epoch <= c.epoch {
 		return
 	}
-	// Also where a new configuration adopts at once: what is heard next waits its second.
+	// The limit restarts even if a new configuration has forced this adoption.
 	h.next = c.now.Mono + epochEvery
 	m := h.by
 	if m.gone {
-		m = nil // it is watched no more: its script has nothing to hear
+		m = nil // the master was removed, so its notification script must not run
 	}
 	c.adoptEpoch(h.epoch, m)
 }
 
-// adoptEpoch raises the current epoch to one heard of.
+// adoptEpoch raises the current epoch to e, which another Sentinel has announced. m, which may be nil, selects the
+// notification script.
 //
 // Rule: B-431, B-610.
 func (c *Core) adoptEpoch(e quorum.Epoch, m *master) {
@@ -91,25 +90,25 @@ func (c *Core) adoptEpoch(e quorum.Epoch, m *master) {
 	c.sayEpoch(event.NewEpochHeard, e, m)
 }
 
-// lastEpoch is the newest that was heard of, or that we have voted for m in: a file
-// that somebody has changed may have a vote above its current epoch.
+// lastEpoch returns the highest epoch that a new election for m must exceed. It includes the last vote, because a
+// manually edited file may have a vote above its current epoch.
 func (c *Core) lastEpoch(m *master) quorum.Epoch {
 	return max(c.epoch, c.heard.epoch, m.ballot.Epoch)
 }
 
-// advanceEpoch is an epoch for an own attempt, above all of these.
+// advanceEpoch raises the current epoch above every known one, and returns it for this Sentinel's next attempt.
 //
 // Rule: B-602, S-2, S-5.
 func (c *Core) advanceEpoch(m *master) quorum.Epoch {
-	// Not marked as changed here: each caller changes its master next, and one write covers both.
+	// No disk write is requested here. Each caller changes its master next, and one write covers both.
 	next := c.lastEpoch(m) + 1
 	invariant.That(next > c.epoch, "S-5", "the current epoch decreases from %d to %d", c.epoch, next)
 	c.epoch = next
 	return next
 }
 
-// newConfiguration gives m the config epoch of a new address, or of its present one
-// confirmed. What reveals it comes behind.
+// newConfiguration sets m's config epoch, for a new address or to confirm the present one. Call it before any effect
+// that reveals the configuration, so that the effect waits for the disk write.
 //
 // Rule: E-60, S-5.
 func (c *Core) newConfiguration(m *master, epoch quorum.Epoch) {
@@ -126,8 +125,8 @@ func (c *Core) newConfiguration(m *master, epoch quorum.Epoch) {
 // loadEpochs restores the config epoch and the last vote from the state file.
 func (c *Core) loadEpochs(m *master, f *conf.Master) {
 	m.configEpoch = quorum.Epoch(f.ConfigEpoch)
-	// Without the line the ballot stays at the current epoch: votes of a former life may be missing
-	// (E-21).
+	// Without a leader-epoch line, earlier votes are unknown. The ballot then stays at the current epoch, so that this
+	// Sentinel cannot vote twice in one epoch.
 	if f.HasLeaderEpoch {
 		m.ballot = quorum.Restore(c.now.Mono, quorum.Epoch(f.LeaderEpoch), f.LeaderEpoch > f.ConfigEpoch)
 	}

@@ -7,19 +7,22 @@ import (
 	"gosentinel/sentinel/internal/peermsg"
 )
 
-// voteGates tracks the peers whose vote requests are delayed behind a reply that waits for a write.
+// voteGates tracks the peers whose vote requests may be delayed. A connection's commands run in order, so a reply that
+// waits for a disk write also blocks the peer's later requests, including those about other masters. If that peer
+// ranks first, starting an election meanwhile would split the votes.
 type voteGates struct {
-	voteReplyGates       []*link   // peers whose answers wait for a write
-	awaitingVoteRequests []*master // those that wait for what such a peer has asked
+	voteReplyGates       []*link   // links to the peers whose reply waits for a write
+	awaitingVoteRequests []*master // masters whose election waits for the requests of such a peer
 }
 
 // replyGate records that a reply to a peer waits for a write.
 type replyGate struct {
-	voteReplyGate       Seq           // an answer to it waits for this write, and what it asks behind that answer
-	voteReplyGateOpened time.Duration // when the last such answer left; never
+	voteReplyGate       Seq           // the write for which the reply waits
+	voteReplyGateOpened time.Duration // when the last such reply was sent; never = none
 }
 
-// answerVoteRequest decides on our vote, and answers for whom it is.
+// answerVoteRequest decides on a vote request, and replies with the last vote cast, which may be for another
+// candidate. The reply waits until that vote is on disk.
 //
 // Rule: B-331, E-20, L-6.
 func (c *Core) answerVoteRequest(v voteRequest) {
@@ -28,8 +31,7 @@ func (c *Core) answerVoteRequest(v voteRequest) {
 	opinion := peermsg.Opinion{IsDown: c.seesDown(m), Leader: m.ballot.Vote, Epoch: m.ballot.Epoch}
 	c.emit(Respond{ID: v.id, Value: opinion.Reply()})
 	p := m.asker(v.client, v.candidate)
-	// What the peer asks behind this answer reaches us only when the answer leaves:
-	// a request for our vote may already be on its way.
+	// The peer's later requests are read only after this reply is sent, and one of them may be for a vote.
 	if p != nil && c.seq > c.durableSeq {
 		if p.link.voteReplyGate <= c.durableSeq {
 			c.voteReplyGates = append(c.voteReplyGates, p.link)
@@ -38,7 +40,7 @@ func (c *Core) answerVoteRequest(v voteRequest) {
 	}
 }
 
-// awaitVoteRequests has m looked at again when peers are heard whose answers wait.
+// awaitVoteRequests has m evaluated again when a delayed reply to a peer has been sent.
 func (c *Core) awaitVoteRequests(m *master) {
 	if !m.election.awaitsVoteRequests {
 		m.election.awaitsVoteRequests = true
@@ -46,8 +48,8 @@ func (c *Core) awaitVoteRequests(m *master) {
 	}
 }
 
-// openVoteReplyGates notes that the answers whose write has settled have left: what their
-// peers ask behind them is heard now.
+// openVoteReplyGates runs after a disk write. It records which delayed replies have now been sent, and wakes the
+// masters whose elections were waiting for those peers' requests.
 func (c *Core) openVoteReplyGates() {
 	closed := c.voteReplyGates[:0]
 	for _, l := range c.voteReplyGates {

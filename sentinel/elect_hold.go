@@ -9,17 +9,17 @@ import (
 	"gosentinel/sentinel/internal/refusal"
 )
 
-// What an operator has set that holds an automatic failover back, though the master
-// counts as down: maintenance, too many switches of late, and replicas that still
-// receive from it. Others get our vote all the same, but for maintenance.
+// This file has the settings that postpone an automatic failover although the master is down: maintenance,
+// failover-limit and hold-while-streaming. Except for maintenance, they do not stop this Sentinel from voting for
+// others.
 //
 // Rule: G-47, G-81, G-83.
 
-// switchesKept bounds the switches of a master whose times are remembered.
+// switchesKept limits the remembered switch times of a master. It is the largest count that failover-limit accepts.
 const switchesKept = conf.MostFailovers
 
-// heldUntil is till when our own attempt is held back, as things stand; never = by
-// nothing.
+// heldUntil returns when the last hold on an automatic failover of m ends, or never if there is none. The time may be
+// in the past, because election slots count from it.
 func (c *Core) heldUntil(m *master) time.Duration {
 	return max(c.maintenanceHold(m), c.limitedUntil(m), c.streamingUntil(m), c.clusterHold(m), c.retryEnd(m))
 }
@@ -42,7 +42,8 @@ func (c *Core) heldBy(m *master) refusal.Reason {
 	return nil
 }
 
-// whyShardWaits does not promise an election that has no candidate.
+// whyShardWaits returns why the failover of a cluster shard is postponed. A shard without a live replica gets its own
+// reason, because the usual one would announce an election that has no candidate.
 func (c *Core) whyShardWaits(m *master) refusal.Reason {
 	if !slices.ContainsFunc(m.replicas, func(r *replica) bool { return !r.sdown }) {
 		return refusal.ShardWithoutReplica{}
@@ -50,7 +51,7 @@ func (c *Core) whyShardWaits(m *master) refusal.Reason {
 	return refusal.Quote(c.decide(m).Because)
 }
 
-// limitedUntil is till when m has had as many switches as failover-limit allows.
+// limitedUntil returns when failover-limit allows the next switch of m, or never if too few switches have occurred.
 //
 // Rule: G-83.
 func (c *Core) limitedUntil(m *master) time.Duration {
@@ -72,23 +73,24 @@ func (c *Core) noteSwitch(m *master) {
 	m.switches = append(m.switches, c.now.Mono)
 }
 
-// mayBeStreaming reports whether r has received from its master since that stopped replying to this Sentinel.
-// Its link counts as up until repl-timeout, so only the time since its last data shows that.
+// mayBeStreaming reports whether r may have received data from its master after the master stopped replying to this
+// Sentinel. The replication link counts as up until repl-timeout, so only the time since the last data shows that.
 //
 // Rule: G-47, G-54.
 func (c *Core) mayBeStreaming(r *replica) bool {
 	if !r.info.LinkUp {
 		return false
 	}
-	// That time is in whole seconds, so a stream can be hidden for two. unreachable-after decides sooner.
+	// INFO gives that time in whole seconds, which can hide a stream for two. unreachable-after can declare the master
+	// down sooner than that, so a stream is assumed until then.
 	silence := r.infoAt - r.of.link.silentSince(c)
 	isTooEarly := r.of.isUnreachable() && silence > 0 && silence <= 2*time.Second
 	return isTooEarly || r.info.LastIO+time.Second < silence
 }
 
-// streamingUntil is till when hold-while-streaming holds a failover back: every replica
-// that could be promoted says that it has received something from m since that has
-// stopped answering us. A master that has crashed or hangs sends nothing.
+// streamingUntil returns when hold-while-streaming stops postponing a failover, or never if it does not apply. It
+// applies while every eligible replica still receives data from m. A crashed or hung master sends nothing, so m is
+// then probably only unreachable from the Sentinels.
 //
 // Rule: G-47.
 func (c *Core) streamingUntil(m *master) time.Duration {
@@ -99,7 +101,7 @@ func (c *Core) streamingUntil(m *master) time.Duration {
 	for k, r := range m.replicas {
 		awaitsInfo := !r.sdown && r.connected() && !c.fresh(m, r)
 		if awaitsInfo && c.now.Mono < m.odownSince+selectSome {
-			return m.odownSince + selectSome // it has just been asked
+			return m.odownSince + selectSome // a short wait for the INFO that shows whether it streams
 		}
 		if !d.eligible(k) {
 			continue
@@ -115,7 +117,9 @@ func (c *Core) streamingUntil(m *master) time.Duration {
 	return m.odownSince + span(m.options.HoldWhileStreaming)
 }
 
-// acknowledge is SENTINEL ACK: what has been is no reason to hold back any more.
+// acknowledge handles SENTINEL ACK. An operator's ACK clears the switches that count toward failover-limit and the
+// lost-writes finding, here and on the peers. Peers also use the command to exchange lost writes and host status,
+// because their ACL users may already run it.
 //
 // Rule: G-84.
 func (c *Core) acknowledge(in Request) {

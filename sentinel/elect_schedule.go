@@ -9,14 +9,15 @@ import (
 // This file collects the facts from which quorum.Candidacy schedules an election. Only planElection
 // and noteProgress change anything, so that explanations can use the same facts.
 
-// planElection returns when this Sentinel starts an election for m, or farAway.
+// planElection returns when this Sentinel starts an election for m, or farAway. If only an event can end the wait, it
+// registers m to be woken by that event.
 //
 // Rule: E-10.
 func (c *Core) planElection(m *master) time.Duration {
 	m.endSettledDispute()
 	need := c.electionNeed(m)
 	if need.purpose == quorum.NoElection {
-		return farAway // this spares a healthy group the facts
+		return farAway // a healthy group does not pay for collecting the facts
 	}
 	// A Sentinel that cannot start draws no conclusions from the time that passes.
 	mayReplace := !c.tilt && !c.disk.Stalled && !c.warnIfOutOfEpochs(m) && need.purpose == quorum.ReplaceMaster
@@ -43,12 +44,13 @@ func (c *Core) schedule(m *master) quorum.Schedule {
 	return facts.Schedule()
 }
 
-// noteProgress records what has changed since the previous step.
+// noteProgress updates the state that the schedule depends on: it shortens the pause, marks a candidate whose vote
+// lock has ended without a result as failed, and records when the prospect changed.
 //
 // Rule: E-11, E-58.
 func (c *Core) noteProgress(m *master, prospect quorum.Prospect) {
 	c.shortenPause(m)
-	// After a restart, the candidate of the last vote is unknown (E-44).
+	// After a restart, the candidate of the last vote is unknown, because only its epoch is saved.
 	lockEnd := c.voteLockEnd(m)
 	if lockEnd != never && lockEnd <= c.now.Mono && m.ballot.Vote != "" {
 		c.markFailed(m, m.ballot.Vote)
@@ -68,6 +70,10 @@ type electionNeed struct {
 	bestCopyDeadline time.Duration
 }
 
+// electionNeed returns whether m needs an election, since when, and whether one could succeed. A master that is down,
+// has moved or is disputed needs replacing. Otherwise an election may be needed to confirm it, or to change its
+// synchronous record.
+//
 // Rule: E-80, G-47, G-81, G-83, P-28, SY-8.
 func (c *Core) electionNeed(m *master) electionNeed {
 	need := electionNeed{purpose: quorum.ReplaceMaster, policyUntil: never}
@@ -80,6 +86,7 @@ func (c *Core) electionNeed(m *master) electionNeed {
 		need.policyUntil = max(need.policyUntil, m.maintained)
 	}
 	switch {
+	// The purpose stays ReplaceMaster.
 	case max(need.since, need.policyUntil) != never:
 	case c.unconfirmed(m):
 		need.purpose = quorum.KeepMaster
@@ -92,7 +99,7 @@ func (c *Core) electionNeed(m *master) electionNeed {
 	return need
 }
 
-// prospect also returns the deadline of quorum.AwaitsBestCopy.
+// prospect returns what an election could achieve now and, for quorum.AwaitsBestCopy, when that wait ends.
 func (c *Core) prospect(m *master, purpose quorum.Purpose) (quorum.Prospect, time.Duration) {
 	needsNoReplica := purpose == quorum.KeepMaster && !m.synchronous()
 	switch {
@@ -108,17 +115,20 @@ func (c *Core) prospect(m *master, purpose quorum.Purpose) (quorum.Prospect, tim
 	return quorum.NoReplica, never
 }
 
-// unconfirmed reports whether an unfinished vote keeps proxies from getting leases on a working
-// master. An election in a later epoch then confirms that master.
+// unconfirmed reports whether a vote without a result keeps proxies from getting leases on a working master. This
+// Sentinel cannot rule out that the candidate has promoted a replica, so an election in a later epoch must confirm the
+// master.
 //
 // Rule: P-28, G-37.
 func (c *Core) unconfirmed(m *master) bool {
 	wanted := m.leases != nil && c.now.Mono < m.leases.wanted+leaseWant
-	// In synchronous mode, the vote also keeps replicas from being pointed to the master (SY-13).
+	// In synchronous mode, the vote also keeps replicas from being pointed to the master.
 	wanted = wanted || m.synchronous()
 	return wanted && !m.sdown && m.ballot.Unfinished(m.configEpoch) && !c.peerIsHandingOver(m)
 }
 
+// voteLockEnd returns when the candidate that has this Sentinel's vote stops counting as active, or never if there is
+// no unfinished vote for another Sentinel. Starting earlier could disrupt that candidate's failover.
 func (c *Core) voteLockEnd(m *master) time.Duration {
 	if !m.ballot.Unfinished(m.configEpoch) || m.ballot.Vote == c.self() {
 		return never
@@ -126,6 +136,7 @@ func (c *Core) voteLockEnd(m *master) time.Duration {
 	return m.ballot.LockEnd(c.standing(m))
 }
 
+// electionFacts collects the input of quorum.Candidacy.Schedule, and changes nothing.
 func (c *Core) electionFacts(m *master, need electionNeed) quorum.Candidacy {
 	e := &m.election
 	voteOpen := m.ballot.Unfinished(m.configEpoch) && m.ballot.Vote != ""

@@ -8,35 +8,38 @@ import (
 	"gosentinel/sentinel/event"
 )
 
-// vote answers a request for our vote and records what follows from it.
+// vote decides on a vote request and applies the consequences. The caller replies with the resulting ballot.
 //
 // Rule: E-20, G-81.
 func (c *Core) vote(m *master, epoch quorum.Epoch, candidate quorum.RunID) {
+	// One forged request must not use up all remaining epochs.
 	if quorum.Absurd(c.epoch, epoch) {
 		return
 	}
-	// Also where we may not vote: our own next attempt has to be above it.
+	// The epoch is adopted even if the vote is refused, because this Sentinel's next attempt must exceed it.
 	c.adoptEpoch(epoch, m)
 	c.votingSuspended.Observe(c.now.Mono, epoch)
 	if c.votingSuspended.Forbids(c.now.Mono, epoch) {
 		return
 	}
-	// Who is no known peer has never answered E-5's question, so it is taken for an original.
+	// An unknown candidate has not identified itself, so the stricter rules for Redis Sentinel apply.
 	p := m.findPeer(string(candidate))
 	if c.maintenanceRefusesVote(m, p) || !m.mayVoteUnderRecord(p, epoch) {
 		return
 	}
 	request := quorum.Ask{Epoch: epoch, Candidate: candidate, Known: p != nil && p.counts(), Original: p == nil || !p.link.isGosentinel}
 	verdict := m.ballot.Answer(c.now.Mono, request, c.standing(m))
-	c.touch(&m.instance) // whether it is looked at more often depends on it (G-31)
+	c.touch(&m.instance) // how often the master is polled depends on the vote
 	c.counts.Votes[verdict]++
 	switch verdict {
 	case quorum.Refused:
+		// A gosentinel repeats its request, so the schedule leaves it time to do so.
 		if epoch > m.ballot.Epoch && !request.Original {
 			m.election.withheldAt = c.now.Mono
 		}
 	case quorum.Stale:
 		if p != nil {
+			// The candidate has missed a configuration, which a hello gives it.
 			p.requestHello()
 			c.touch(&p.instance)
 		}
@@ -60,13 +63,13 @@ func (c *Core) recordVote(m *master, candidate quorum.RunID, epoch quorum.Epoch)
 	c.sayVote(m, candidate, epoch)
 }
 
-// yield ends our own candidacy, or a leadership that has promoted nobody yet,
-// after a vote for another.
+// yield aborts this Sentinel's attempt after it has voted for another candidate, so that two leaders do not promote
+// different replicas.
 //
 // Rule: E-20.7, E-42.
 func (c *Core) yield(m *master, candidate quorum.RunID) {
 	f := &m.failover
-	// Beyond that a replica may already be a master, which nobody would hear of if we stopped here.
+	// After the selection, a replica may already be a master. Aborting would leave that promotion unannounced.
 	if candidate == c.self() || f.state == stateNone || f.state > stateSelectSlave {
 		return
 	}
@@ -75,7 +78,7 @@ func (c *Core) yield(m *master, candidate quorum.RunID) {
 	c.endAttempt(m)
 }
 
-// standing is what our vote for m depends on besides the ballot.
+// standing returns the facts that a vote for m depends on, other than the ballot.
 //
 // Rule: E-11, E-22.
 func (c *Core) standing(m *master) quorum.Standing {
@@ -93,17 +96,17 @@ func (c *Core) standing(m *master) quorum.Standing {
 	return s
 }
 
-// dead reports whether p's process is known to be gone: its link broke and
-// nobody listened there any more. A request heard after that shows that it
-// lives.
+// dead reports whether p's process is known to have exited: its port refused a connection, and it has sent no request
+// since. A vote for a dead candidate need not stay locked. A timeout is not enough, because an isolated leader may
+// still promote a replica.
 //
 // Rule: E-11.
 func (p *peer) dead() bool {
 	return p.link.refusedAt != never && !p.connected() && p.asksAt < p.link.refusedAt
 }
 
-// selfLocked reports whether our own vote locks us: the candidacy is undecided,
-// or we lead with fresh votes and may still promote.
+// selfLocked reports whether this Sentinel refuses other candidates because of its own attempt. It does while its
+// election is undecided, and while it leads with fresh votes and may still promote a replica.
 //
 // Rule: E-22.
 func (c *Core) selfLocked(m *master) bool {
@@ -111,17 +114,17 @@ func (c *Core) selfLocked(m *master) bool {
 	case f.state == stateNone || f.state >= stateReconfSlaves || m.ballot.Epoch != f.epoch:
 		return false
 	case f.state == stateWaitStart && f.want.isOwn():
-		return false // its rival wants the same, and may need this vote (SY-25, G-99)
+		return false // a rival wants the same switchover, and may need this vote
 	case f.state == stateWaitStart:
-		return !c.disk.Blocking && !c.tilt // else it begins nothing by its vote, and keeps it from nobody
+		return !c.disk.Blocking && !c.tilt // a candidate that cannot proceed must not block others
 	default:
 		hasFreshMajority := c.freshVotes(m) >= m.need()
 		return hasFreshMajority && c.now.Mono < m.ballot.CastAt()+m.timing(c).Limit()+c.lockExtension(m)
 	}
 }
 
-// freshVotes counts the votes whose newest request is not older than the
-// lease, our own included while it is for ourselves.
+// freshVotes counts the votes for this Sentinel that were requested or renewed within the vote lease, including its
+// own. An older vote is not reliable, because that voter's lock may have ended.
 //
 // Rule: E-34, E-36.
 func (c *Core) freshVotes(m *master) int {

@@ -19,13 +19,14 @@ import (
 
 // peerRoster is a peer's latest reply to SENTINEL SENTINELS.
 type peerRoster struct {
-	reaches       []string
-	isDenied      bool
+	reaches       []string // the run IDs that the peer does not see as SDOWN
+	isDenied      bool     // an ACL refused the request
 	askedAt       time.Duration
-	on, pendingOn LinkID // on is 0 before the first reply
+	on, pendingOn LinkID // the connections of the last list and of the request in flight; 0 = none
 }
 
-// expectedSentinels is 0 in synchronous mode, which keeps its own membership.
+// expectedSentinels returns the configured number of Sentinels, or 0 if there is none. Synchronous mode ignores the
+// setting, because it keeps its own membership.
 func (m *master) expectedSentinels() int {
 	if m.options.ExpectedSentinels == 0 || m.wantsSync() {
 		return 0
@@ -33,12 +34,14 @@ func (m *master) expectedSentinels() int {
 	return m.options.ExpectedSentinels
 }
 
-// forgetAfter allows for options that an embedding program has not derived from conf.DefaultOptions.
+// forgetAfter returns how long an instance must be down before it is removed. The default is applied here because an
+// embedding program may not derive its options from conf.DefaultOptions.
 func (m *master) forgetAfter() time.Duration {
 	return cmp.Or(m.options.ForgetAfter, roster.DefaultForgetAfter)
 }
 
-// askPeerList follows each hello.
+// askPeerList requests p's peer list after each hello if expected-sentinels is set. A dead peer is removed only if no
+// other Sentinel can still reach it.
 func (c *Core) askPeerList(p *peer) {
 	cn := &p.link.cmd
 	if p.of.expectedSentinels() == 0 || !p.connected() || p.roster.pendingOn == cn.id || p.link.full() {
@@ -63,6 +66,7 @@ func (c *Core) peerListReply(p *peer, v resp.Value, askedAt time.Duration) {
 	c.touch(&p.of.node)
 }
 
+// rosterPeer collects the facts about p that decide whether it, or another peer, may be removed.
 func (c *Core) rosterPeer(p *peer) roster.Peer {
 	now := c.now.Mono
 	facts := roster.Peer{
@@ -79,14 +83,16 @@ func (c *Core) rosterPeer(p *peer) roster.Peer {
 	return facts
 }
 
-// doubtsCount reports whether the expected number may be a typo, which must not stop the proxies.
+// doubtsCount reports whether expected-sentinels may be a typo: fewer Sentinels are known, and no majority of that
+// number is reachable. Such a Sentinel reports only the known voters to proxies, so that the typo does not stop them.
 //
 // Rule: E-73.
 func (c *Core) doubtsCount(m *master) bool {
 	return m.knownVoters() < m.expectedSentinels() && c.usable(m) < quorum.Majority(m.expectedSentinels())
 }
 
-// isReplacedPeer does not depend on the master, whose failover may be waiting for a smaller majority.
+// isReplacedPeer reports whether p is dead and the expected number of other Sentinels is healthy, so that p may be
+// removed. The master need not be up, because its failover may be waiting for the smaller majority.
 func (c *Core) isReplacedPeer(p *peer) bool {
 	m := p.of
 	if (!p.sdown && !p.mute()) || c.inMaintenance(m) {
@@ -107,9 +113,9 @@ func (c *Core) isSurplus(r *replica) bool {
 	return m.options.ExpectedReplicas > 0 && !isDeclared && !m.wantsSync() && m.replicasInSync() >= m.options.ExpectedReplicas
 }
 
-// mayBeFormerMaster covers a former master that has restarted, and so shares no ID with the group either.
-// Only an operator can tell it from an unrelated server, and it accepts writes meanwhile. Any known
-// address counts, because a restarted Sentinel does not know which of them has been the master's.
+// mayBeFormerMaster reports whether r looks unrelated to the group but may be a former master that has restarted, and
+// so shares no ID with the group either. Only an operator can distinguish the two, and it accepts writes meanwhile.
+// Any known address counts, because a restarted Sentinel does not know which of them has been the master's.
 func (r *replica) mayBeFormerMaster() bool {
 	return r.identity.isReused && r.info.Role != replication.Replica
 }
@@ -117,10 +123,12 @@ func (r *replica) mayBeFormerMaster() bool {
 // isAnnounced reports whether clients may be sent to r.
 func (r *replica) isAnnounced() bool { return r.info.Announced && !r.identity.isReused }
 
-// formerMastersFormat begins the word that lists their addresses. As a known-replica line, such an address
-// would make Redis Sentinel, or this one after a restart during a shortage of replicas, erase the server.
+// formerMastersFormat is the version prefix of the former-masters setting. These addresses are not saved as
+// known-replica lines: Redis Sentinel, or this one after a restart during a shortage of replicas, would make such a
+// server a replica and so erase its data.
 const formerMastersFormat = "1;"
 
+// savedFormerMasters returns the value of the former-masters setting for the configuration file.
 func (m *master) savedFormerMasters() string {
 	var names []string
 	for _, r := range m.replicas {
@@ -134,6 +142,8 @@ func (m *master) savedFormerMasters() string {
 	return formerMastersFormat + strings.Join(names, ",")
 }
 
+// loadFormerMasters resumes monitoring the saved former masters, marked as unrelated so that they are not
+// reconfigured.
 func (c *Core) loadFormerMasters(m *master) {
 	list, isKnownFormat := strings.CutPrefix(m.options.FormerMasters, formerMastersFormat)
 	if !isKnownFormat {
@@ -147,6 +157,8 @@ func (c *Core) loadFormerMasters(m *master) {
 	}
 }
 
+// mayForgetReplicas reports whether replicas may be removed automatically. They may not during maintenance, when
+// servers are down on purpose, or while another Sentinel may be leading a failover that promotes one of them.
 func (c *Core) mayForgetReplicas(m *master) bool {
 	peerMayLead := m.ballot.Unfinished(m.configEpoch) && c.now.Mono < m.ballot.CastAt()+m.failoverTimeout
 	return !peerMayLead && !c.inMaintenance(m)

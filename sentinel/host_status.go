@@ -31,7 +31,7 @@ type hostStatus struct {
 	Certificate diagnose.Certificate `json:"certificate,omitzero"` // only if it expires soon
 	Proxies     []ProxyService       `json:"proxies,omitempty"`
 
-	ServerIPs map[string]string `json:"server_ips,omitempty"` // by lower-case host name (M-7)
+	ServerIPs map[string]string `json:"server_ips,omitempty"` // by lower-case host name, for replication without DNS
 }
 
 func (h hostStatus) isEmpty() bool {
@@ -53,6 +53,7 @@ type StateUnwritable struct{}
 
 func (StateUnwritable) isInput() {}
 
+// ownStatus returns the problems of this Sentinel's host, and the state of the embedded proxies of m's group.
 func (c *Core) ownStatus(m *master) hostStatus {
 	h := hostStatus{NotSaved: c.diskProblem()}
 	if c.certificate.ExpiresSoon(c.now.Wall) {
@@ -77,7 +78,8 @@ func (c *Core) ownName(m *master) string {
 
 func (c *Core) ownHost(m *master) string { return cmp.Or(c.announcedHost(), m.link.cmd.local) }
 
-// shareHostStatus sends nothing for a healthy Sentinel without proxies or IPs to share.
+// shareHostStatus sends this Sentinel's status to p. An empty status is sent only once, to clear the previous one, so
+// a healthy Sentinel without proxies or IPs to share causes no traffic.
 func (c *Core) shareHostStatus(p *peer) {
 	status := c.ownStatus(p.of)
 	status.ServerIPs = c.serverIPs(p.of)
@@ -90,7 +92,7 @@ func (c *Core) shareHostStatus(p *peer) {
 	c.sendNow(&p.link.cmd, pending{is: sendPlain, inst: &p.instance}, []string{"SENTINEL", "ACK", p.of.name, hostWord, c.myID, string(text)})
 }
 
-// shareChangedStatus keeps the peers from reporting a fault after its repair.
+// shareChangedStatus sends the status to all peers now, so that they do not keep reporting a fault after its repair.
 func (c *Core) shareChangedStatus() {
 	for _, m := range c.masters {
 		for _, p := range m.peers {
@@ -109,6 +111,8 @@ func (c *Core) unsavedPeers(m *master) (count int) {
 	return count
 }
 
+// receiveHostStatus handles SENTINEL ACK <master> HOST <run ID> <JSON>. A report from an unknown Sentinel is
+// acknowledged but ignored.
 func (c *Core) receiveHostStatus(id ReqID, m *master, runID string, text []byte) {
 	var status hostStatus
 	if len(text) > maxHostStatusBytes || escape.Unmarshal(text, &status) != nil {

@@ -12,17 +12,15 @@ import (
 	"gosentinel/sentinel/internal/hello"
 )
 
-// introduce finds the peer that sent h, or makes it known; nil if it cannot be.
-// An address where a peer answers by its own run id is nobody else's. Elsewhere
-// the latest claim replaces the one before, and counts as that did; of other
-// masters it says nothing.
+// introduce returns the peer that sent h, after adding or moving it if necessary. It returns nil if the sender is
+// unknown and cannot be added. from is the server whose channel carried h, or nil for a hello sent directly.
 //
 // Rule: B-430, E-6.
 func (c *Core) introduce(m *master, h hello.Message, from *instance) *peer {
 	at, ok := c.addressAsKnown(h.IP, h.Port)
 	p := m.findPeer(h.RunID)
 	switch {
-	// A hello of a known peer is good for the rest of what it says.
+	// The address is unusable, but the rest of a known peer's hello still counts.
 	case !ok:
 		return p
 	case p != nil && p.addr.Same(at):
@@ -35,9 +33,9 @@ func (c *Core) introduce(m *master, h hello.Message, from *instance) *peer {
 	return c.admit(m, h, at, from)
 }
 
-// admit makes a peer known, in the place of one that is known at its address,
-// or, when there are too many, of one that nothing is known of. Nothing of what
-// is refused is looked up or remembered.
+// admit adds the sender of h as a peer at the address at, and returns it, or nil if it drops the hello. The new peer
+// replaces an unproven one at that address or, at the limit, one that has never replied. A dropped hello causes no
+// name lookup and leaves no state, because any client that may publish can forge one.
 //
 // Rule: B-430, E-6.
 func (c *Core) admit(m *master, h hello.Message, at replication.Addr, from *instance) *peer {
@@ -46,7 +44,7 @@ func (c *Core) admit(m *master, h hello.Message, at replication.Addr, from *inst
 		replaced = m.peers[k]
 	}
 	switch {
-	// Who answers by its own run id holds the address, whatever anybody says.
+	// A reply to MYID is stronger evidence than a hello.
 	case replaced != nil && replaced.proven():
 		c.dropHello(&h, from, "another Sentinel replies at its address")
 		return nil
@@ -57,8 +55,7 @@ func (c *Core) admit(m *master, h hello.Message, at replication.Addr, from *inst
 			return nil
 		}
 	}
-	// Each new peer is an event, a write and a connection: strangers must not make
-	// thousands of them.
+	// Each new peer costs an event, a disk write and a connection, so forged hellos must not add thousands.
 	if !m.admitted.Take(c.now.Mono, time.Second, peerBurst) {
 		c.dropHello(&h, from, "new Sentinels are appearing too quickly")
 		return nil
@@ -67,7 +64,8 @@ func (c *Core) admit(m *master, h hello.Message, at replication.Addr, from *inst
 	if !ok {
 		return nil
 	}
-	// A majority must not shrink because one name takes the place of another.
+	// The new peer inherits the voter status of the one at its address, so that a forged hello cannot lower the
+	// majority.
 	vouched := false
 	switch {
 	case replaced == nil:
@@ -89,16 +87,15 @@ func (c *Core) admit(m *master, h hello.Message, at replication.Addr, from *inst
 }
 
 const (
-	// maxPeers bounds the Sentinels of one master: far more than any has.
+	// maxPeers limits the peers of one master. Real groups are far smaller.
 	maxPeers = 128
-	// peerBurst is how many Sentinels of a master become known at once; then one
-	// a second.
+	// peerBurst is how many peers of a master may be added in a burst. After that, the rate is one per second.
 	peerBurst = 64
 )
 
-// dispensable is the peer that a new one may replace when there are too many:
-// one that nobody has ever answered for, and that has not been heard of for
-// three publish periods; of several the one silent the longest. nil = none.
+// dispensable returns the peer that a new one may replace at the limit, or nil. Only a peer with no evidence of being
+// a real Sentinel qualifies, because removing a real voter would lower the majority. It must also be disconnected and
+// have sent no hello for three publish periods. The one with the oldest hello is chosen.
 //
 // Rule: W-28, E-6.
 func (c *Core) dispensable(m *master) *peer {
@@ -112,23 +109,21 @@ func (c *Core) dispensable(m *master) *peer {
 	return oldest
 }
 
-// claimed is an address that hellos give a peer which is known at another; the
-// zero value is none.
+// claimed is a new address that hellos announce for a known peer, but that has not been accepted yet. The zero value
+// means that there is none.
 type claimed struct {
 	host  string
 	port  int
-	since time.Duration // it alone was claimed since
+	since time.Duration // since when no hello has announced a different address
 }
 
-// hearMove takes the claim that p is at another address than the one known. Who
-// answers by its own run id where it is known does not move because it is said
-// once on a channel, where anybody may say so: its own hellos would say so for
-// longer than it keeps silent. Else the latest claim counts, but each move is
-// an event and a write.
+// hearMove handles a hello that announces a new address for p. Any client can publish on a server's channel, so a
+// hello there moves a proven peer only after the new address has been the only one announced for 1.5 publish periods.
+// Other moves are accepted immediately but rate-limited, because each costs an event and a disk write.
 //
 // Rule: B-430, E-6, W-28.
 func (c *Core) hearMove(m *master, p *peer, h hello.Message, at replication.Addr, from *instance) {
-	// Noted even where the move is refused: it may turn out to be the only claim for long enough.
+	// The claim is recorded even if the move is refused now, so that its age can count later.
 	if p.claim.host != h.IP || p.claim.port != h.Port {
 		p.claim = claimed{h.IP, h.Port, c.now.Mono}
 	}
@@ -150,7 +145,7 @@ func (c *Core) hearMove(m *master, p *peer, h hello.Message, at replication.Addr
 	}
 	addr, ok := c.address(h.IP, h.Port)
 	if !ok || addr.IP == "" && p.proven() {
-		return // whoever answers is not left for a name that may not resolve: the next hello moves it
+		return // a working address is not given up for an unresolved name; the next hello retries
 	}
 	p.claim = claimed{}
 	e := c.about(&m.instance, fmt.Sprintf(" ip %s port %d for %s", h.IP, h.Port, h.RunID))
@@ -159,28 +154,27 @@ func (c *Core) hearMove(m *master, p *peer, h hello.Message, at replication.Addr
 	c.movePeer(m, p, addr)
 }
 
-// moveBurst is how many moves of a peer are taken from hellos at once; then one
-// a second.
+// moveBurst is how many moves of a peer are accepted in a burst. After that, the rate is one per second.
 const moveBurst = 2
 
-// movePeer gives a peer its new address, under every master that knows it.
+// movePeer changes p's address under every master that knows p, because those entries share one link.
 func (c *Core) movePeer(m *master, p *peer, addr replication.Addr) {
-	// Read before the loop gives all the new address.
+	// The old address must be compared before the loop overwrites it.
 	otherMasters, isNewAddress := 0, !p.link.users[0].addr.Same(addr)
 	for _, user := range p.link.users {
 		invariant.That(user.runID == p.runID, "B-121", "moving a link that another peer uses")
 		c.changeAddr(user, addr)
-		user.peer.hello = "" // its repetition is none: it tells another address
-		// Somebody may have been there and not answered in time, so it goes on counting (E-6).
+		user.peer.hello = "" // a repetition would name the old address, so it must be processed in full
+		// A real Sentinel may be unresponsive at the old address. It must stay a voter even if the new one is refuted.
 		user.peer.vouched = user.peer.vouched || p.link.unanswered(c)
 		c.changeMaster(user.of)
-		c.touch(&user.of.node) // whom it shared its old address with, or shares the new one, has a vote or none
+		c.touch(&user.of.node) // peers at the old or new address may gain or lose their vote
 		if user.of != m {
 			otherMasters++
 		}
 	}
 	p.link.namedAt = c.now.Mono
-	// What was learnt of the process at the old address says nothing of this one.
+	// The identity and the reply times of the process at the old address do not apply to the new one.
 	if isNewAddress {
 		p.link.proof, p.link.identified = proofNone, false
 		c.renewLink(p.link)
@@ -192,12 +186,12 @@ func (c *Core) movePeer(m *master, p *peer, addr replication.Addr) {
 	}
 }
 
-// removePeer forgets p; its run id may be known under other masters still.
+// removePeer removes p from its master. Other masters keep their own entries for the same Sentinel.
 func (c *Core) removePeer(p *peer) {
 	m := p.of
 	invariant.That(m.findPeer(p.runID) == p, "B-430", "removing unknown peer %s of %s", p.runID, m.name)
 	m.unlistPeer(p)
-	// Failed holds known peers only: one that comes back begins with its rank (E-11).
+	// Per-candidate state is kept only for known peers, which bounds it. A peer that returns has its normal rank.
 	m.election.forgetCandidate(quorum.RunID(p.runID))
 	m.ballot.ForgetAsk(quorum.RunID(p.runID))
 	c.retire(&p.instance)

@@ -52,7 +52,8 @@ func (p *peer) canDeliver(d *delivery) bool {
 	return isGosentinel && !p.mute() && !isInFlight
 }
 
-// deliver sends d after this Sentinel's own change is on disk.
+// deliver sends d once this Sentinel's own change is on disk, so that no peer applies a change that a crash could undo
+// here.
 func (c *Core) deliver(p *peer, d *delivery, cmds ...[]string) {
 	d.SentOn, d.SentAt = p.link.deliveryConn(), c.now.Mono
 	c.sendGated(&p.link.cmd, pending{is: sendDelivery, delivery: d}, cmds...)
@@ -70,7 +71,7 @@ func (c *Core) deliveryReply(l *link, d *delivery, v resp.Value) {
 	c.endDelivery(d)
 }
 
-// endDelivery records that no reply to d is outstanding.
+// endDelivery records that d is no longer in flight, which allows a resend, and wakes the request that waits for it.
 func (c *Core) endDelivery(d *delivery) {
 	d.SentOn = 0
 	if d.waiter != nil {
@@ -78,13 +79,13 @@ func (c *Core) endDelivery(d *delivery) {
 	}
 }
 
-// localWord ends a command that a peer has forwarded, which is not forwarded again.
+// localWord is the last argument of a forwarded command. It keeps the receiver from forwarding the command again.
 const localWord = "LOCAL"
 
 func isLocal(in Request) bool { return equalFold(string(in.Args[len(in.Args)-1]), localWord) }
 
-// forward sends the FORGET or ACK in to the peers of m, unless it came from a peer, and
-// adds them to those that w waits for.
+// forward sends the request in, a FORGET or an ACK, to the voting peers of m, and makes w wait for their replies. It
+// does nothing if a peer has forwarded the request. The new delivery replaces a pending one with the same words.
 //
 // Rule: B-441, G-61, G-84.
 func (c *Core) forward(w *ackWaiter, m *master, in Request, cmd forwarding.Command) {
@@ -134,7 +135,7 @@ func (c *Core) obsolete(m *master, d *delivery) bool {
 	return m.switched.count != d.Switches
 }
 
-// retryCommands resends to p the FORGET and ACK commands that it has not acknowledged.
+// retryCommands discards p's obsolete FORGET and ACK commands, and resends the others.
 //
 // Rule: B-441.
 func (c *Core) retryCommands(p *peer) {
@@ -153,8 +154,8 @@ func (c *Core) retryCommands(p *peer) {
 	}
 }
 
-// syncPeer sends p everything that it may have missed. It is called when a connection
-// has been identified.
+// syncPeer sends p everything that it may have missed while disconnected. It runs when a new connection has shown
+// whether p is a gosentinel, because Redis Sentinel supports none of these commands.
 func (c *Core) syncPeer(p *peer) {
 	c.tellMaintenance(p)
 	c.retryCommands(p)
@@ -192,7 +193,7 @@ func (p *peer) deliveries() []*delivery {
 	return all
 }
 
-// dropDeliveries discards what is tracked for p, which leaves its link.
+// dropDeliveries discards the commands for p's master, because p is leaving a link that other masters may still use.
 func (p *peer) dropDeliveries() {
 	delete(p.link.deliveries.commands, p.of.name)
 	delete(p.link.deliveries.maintenance, p.of.name)

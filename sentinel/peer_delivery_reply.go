@@ -9,8 +9,8 @@ import (
 	"gosentinel/sentinel/internal/forwarding"
 )
 
-// ackWaiter holds the reply to an operator's command until every connected peer has
-// replied to the forwarded command, or forwarding.AckTimeout has passed. It is a node.
+// ackWaiter holds the reply to an operator's command until every connected peer has replied to the forwarded command,
+// or forwarding.AckTimeout has passed. It implements node, so the core runs it at its deadline.
 //
 // Rule: B-442.
 type ackWaiter struct {
@@ -42,6 +42,7 @@ func (c *Core) awaitAcks(w *ackWaiter) {
 
 func (w *ackWaiter) due(*Core) time.Duration { return w.deadline }
 
+// act replies to the operator once no delivery is awaited or the deadline has passed.
 func (w *ackWaiter) act(c *Core) {
 	for ; w.settled < len(w.awaited) && c.now.Mono < w.deadline; w.settled++ {
 		entry := w.awaited[w.settled]
@@ -84,6 +85,7 @@ func (w *ackWaiter) logAndBuildReply(c *Core) resp.Value {
 			outcome.DefeatedFor, outcome.Command = m.familyName(), &d.Command
 		}
 		outcome.HasFailed = outcome.HasFailed || state == forwarding.Failed || state == forwarding.Awaited
+		// Each Sentinel is named once, although it may be missing for many masters.
 		if !named[entry.peer.link] && len(outcome.Reasons) < reasonsTold {
 			named[entry.peer.link] = true
 			outcome.Reasons = append(outcome.Reasons, c.peerReason(entry.peer, reason))

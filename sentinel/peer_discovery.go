@@ -10,42 +10,37 @@ import (
 	"gosentinel/sentinel/internal/refusal"
 )
 
-// A Sentinel that starts with an empty file, or was made to forget its peers,
-// must not elect itself by the majority of the few that it has met: others may
-// do the same elsewhere. So it waits until discovery is closed: everybody whom
-// it has met has told whom he has met, and none of these is a stranger.
+// A Sentinel that starts without known peers, or has lost them through RESET, must not win an election with a majority
+// of the few that it has found so far: another subset could do the same. It therefore waits until discovery is closed,
+// which means that every known peer has sent its peer list and no list has an unknown running Sentinel.
 
 const (
-	// discoveryPeriods is how many publish periods the wait lasts at most: who
-	// is alive has been heard by then.
+	// discoveryPeriods limits the wait, in publish periods. Every reachable Sentinel has sent a hello by then.
 	discoveryPeriods = 3
-	// discoveryRest is how long discovery must have been closed. An attempt
-	// that began before its Sentinel met us may be under way; that Sentinel
-	// connects within its tick and a round trip, and asks us. It costs nothing
-	// where down-after is longer.
+	// discoveryRest is how long discovery must stay closed before an election. A peer may have begun an election
+	// before it knew this Sentinel, and its vote request needs a tick and 1.5 round trips to arrive.
 	discoveryRest = 500 * time.Millisecond
-	// maxListAsks bounds how often one peer is asked, whose list did not name us
-	// or whose connection ended before it came.
+	// maxListAsks limits the list requests to one peer. A request is repeated if the list lacks this Sentinel or the
+	// connection closes.
 	maxListAsks = 4
 )
 
-// listing is what a peer told of the Sentinels that it knows: on one
-// connection, so that it ends with that. The zero listing was not asked for.
+// listing is a peer's reply to SENTINEL SENTINELS during discovery. It is valid only for the connection that carried
+// it, because the next connection may reach another process.
 type listing struct {
-	on    LinkID // it was asked for there
-	told  bool   // … and came, and we are in it
-	asks  int
-	named []peermsg.Listed
+	on    LinkID           // the connection of the request; 0 = a request is needed
+	told  bool             // the list has arrived and includes this Sentinel
+	asks  int              // requests so far
+	named []peermsg.Listed // the list without this Sentinel
 }
 
 // discovery tracks the search for the other Sentinels of a master.
 type discovery struct {
-	discoverySince time.Duration // since when its peers are being discovered (E-18); never = loaded with peers
-	closedAt       time.Duration // since when that discovery is closed; never = it is not
+	discoverySince time.Duration // when discovery began; never = the peers were loaded from the file
+	closedAt       time.Duration // when discovery closed; never = it is open
 }
 
-// toldList reports whether p, and nobody else, has told its list on the
-// connection that is up.
+// toldList reports whether p has sent its list on the current connection, and the process there counts as p.
 //
 // Rule: E-6, E-18.
 func (p *peer) toldList() bool {
@@ -53,10 +48,10 @@ func (p *peer) toldList() bool {
 	return isTrusted && p.list.told && p.list.on == p.link.cmd.id
 }
 
-// discovering reports whether E-18's wait may still be on.
+// discovering reports whether the time limit of discovery is still running, even if discovery has closed.
 func (c *Core) discovering(m *master) bool { return c.now.Mono < c.discoveryLimit(m) }
 
-// discoveryLimit is when E-18's wait ends at the latest; never = there is none.
+// discoveryLimit returns when the wait for discovery ends at the latest, or never if there is no wait.
 func (c *Core) discoveryLimit(m *master) time.Duration {
 	if m.discoverySince == never {
 		return never
@@ -64,7 +59,7 @@ func (c *Core) discoveryLimit(m *master) time.Duration {
 	return m.discoverySince + discoveryPeriods*c.params.PublishPeriod
 }
 
-// discoveryEnd is when an own start is no longer held back by discovery.
+// discoveryEnd returns when discovery stops delaying this Sentinel's elections.
 //
 // Rule: E-18.
 func (c *Core) discoveryEnd(m *master) time.Duration {
@@ -75,13 +70,12 @@ func (c *Core) discoveryEnd(m *master) time.Duration {
 	return end
 }
 
-// askList asks p, which has just taken our hello, for the Sentinels that it
-// knows, once in the life of the connection.
+// askList requests p's peer list during discovery, once per connection. p has just acknowledged a hello, so the list
+// should include this Sentinel.
 //
 // Rule: E-18.
 func (c *Core) askList(p *peer) {
 	cn := &p.link.cmd
-	// A list is of one connection: behind another there may be another process (E-6).
 	isRequested := p.list.on == cn.id
 	if isRequested || p.list.asks >= maxListAsks || !c.discovering(p.of) || p.link.full() {
 		return
@@ -90,9 +84,9 @@ func (c *Core) askList(p *peer) {
 	c.sendNow(cn, pending{is: sendListQuestion, inst: &p.instance}, []string{"SENTINEL", "SENTINELS", p.of.name})
 }
 
-// listReply takes the Sentinels that p knows. An error is final for this
-// connection. A list without ourselves is none: p does not count us as a voter
-// yet, and is asked again after our next hello.
+// listReply records p's peer list. After an error or a malformed reply, the request is not repeated on this
+// connection. A list that lacks this Sentinel shows that p does not count it as a voter yet, so the request is
+// repeated after the next hello.
 //
 // Rule: E-18.
 func (c *Core) listReply(p *peer, v resp.Value) {
@@ -108,7 +102,7 @@ func (c *Core) listReply(p *peer, v resp.Value) {
 	c.touch(&p.of.node)
 }
 
-// discover notes whether discovery is closed.
+// discover records when discovery closes, and reopens it if the peers' lists no longer agree with the known peers.
 func (c *Core) discover(m *master) {
 	if !c.discovering(m) {
 		return
@@ -120,8 +114,8 @@ func (c *Core) discover(m *master) {
 	}
 }
 
-// census counts the Sentinels of m, those that we know and those that only our
-// peers know, and says why discovery is not closed; nil if it is.
+// census returns the number of m's Sentinels, including those that only peers know, and why discovery is still open,
+// or nil if it is closed.
 //
 // Rule: E-18.
 func (c *Core) census(m *master) (total int, whyOpen refusal.Reason) {
@@ -132,7 +126,7 @@ func (c *Core) census(m *master) (total int, whyOpen refusal.Reason) {
 	return census.Take(peers, m.options.Quorum)
 }
 
-// stillOpen is why discovery is not closed, to be read after a noun.
+// stillOpen returns ": " and the reason why discovery is open, or "" if it is closed.
 func (c *Core) stillOpen(m *master) string {
 	if _, why := c.census(m); why != nil {
 		return ": " + why.String()
@@ -149,5 +143,5 @@ func (d *discovery) reopen() { d.closedAt = never }
 // skip ends the discovery for a master whose peers were loaded from the state file.
 func (d *discovery) skip() { d.discoverySince = never }
 
-// vouch counts the peer as a Sentinel without waiting for proof of its identity.
+// vouch makes p count toward the majority even if its identity is refuted later.
 func (p *peer) vouch() { p.vouched = true }

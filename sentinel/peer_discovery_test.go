@@ -12,8 +12,7 @@ import (
 	"gosentinel/sentinel/internal/refusal"
 )
 
-// peerList is a reply to SENTINEL SENTINELS that names these; a trailing ! says
-// that one is SDOWN there.
+// peerList returns a reply to SENTINEL SENTINELS with these run IDs. A trailing ! marks one as SDOWN.
 func peerList(ids ...string) resp.Value {
 	var out []resp.Value
 	for _, id := range ids {
@@ -26,8 +25,7 @@ func peerList(ids ...string) resp.Value {
 	return resp.List(out...)
 }
 
-// meet lets r hear of peer i, connects them, and answers the list that it asks
-// for behind its hello.
+// meet gives r a hello of peer i, connects them, and replies to the list request that follows r's hello.
 func (r *rig) meet(i int, list resp.Value) {
 	r.t.Helper()
 	r.do("PUBLISH", helloChannel, fmt.Sprintf("10.0.0.3,%d,%s,0,mm,10.0.0.1,6379,0", 26379+i, peerID(i)))
@@ -37,7 +35,7 @@ func (r *rig) meet(i int, list resp.Value) {
 	if p.link.cmd.state == connOpening {
 		r.step(LinkUp{Link: p.link.cmd.id, Local: "10.0.0.9"})
 	}
-	for range 2 { // its hello, and then what is asked behind it
+	for range 2 { // the hello, then the list request
 		for _, q := range append([]pending(nil), p.link.cmd.pending.all()...) {
 			switch q.is {
 			case sendIdentity:
@@ -89,8 +87,7 @@ func TestDiscoveryIsClosedWhenAllHaveToldWhomTheyKnow(t *testing.T) {
 	}
 }
 
-// Whom only others know, though SDOWN, counts among the voters of an attempt
-// that the wait did not hold back.
+// A Sentinel that only peers know counts among the voters of an attempt during discovery, even if it is SDOWN.
 //
 // Rule: E-18, S-1.
 func TestVotersOfAFreshStartAreAllThatWereNamed(t *testing.T) {
@@ -102,8 +99,7 @@ func TestVotersOfAFreshStartAreAllThatWereNamed(t *testing.T) {
 	require.Equal(t, 3, m.need(), "a majority of five")
 }
 
-// A connection that ends takes the list with it; the next one asks again, but
-// not for ever.
+// A list is valid only for its connection. It is requested again on the next one, a limited number of times.
 //
 // Rule: E-18.
 func TestListsEndWithTheirConnection(t *testing.T) {

@@ -21,7 +21,8 @@ import (
 //
 // Rule: B-436, E-6.
 
-// removeDuplicates removes the entries on l that duplicate this Sentinel.
+// removeDuplicates removes the peer entries on l if they have this Sentinel's address and their run ID shows no sign
+// of life.
 //
 // Rule: B-436.
 func (c *Core) removeDuplicates(l *link) {
@@ -58,7 +59,7 @@ func (c *Core) isOwnAddress(l *link) bool {
 // identifiedNow reports whether MYID was answered on the current connection.
 func (l *link) identifiedNow() bool { return l.cmd.state == connUp && l.identified }
 
-// sameProcess reports whether p and o are at one address or report one run_id in INFO.
+// sameProcess reports whether p and o may be one process: they have one address, or report one run_id in INFO.
 func (p *peer) sameProcess(o *peer) bool {
 	return p.addr.Same(o.addr) || p.link.processID != "" && p.link.processID == o.link.processID
 }
@@ -72,8 +73,8 @@ func (c *Core) announces(a replication.Addr) bool {
 	return ok && own.Same(a)
 }
 
-// hasListened reports whether a server of m has been connected for d. Without one, missing
-// hellos are no evidence.
+// hasListened reports whether the connection that receives hellos from one of m's servers has been up for d. Otherwise
+// missing hellos are no evidence that a peer is gone.
 func (c *Core) hasListened(m *master, d time.Duration) bool {
 	listened := func(i *instance) bool {
 		cn := &i.link.cmd
@@ -96,7 +97,7 @@ func (c *Core) helloReply(in Request) resp.Value {
 	return resp.Int(1)
 }
 
-// answeredRunID returns the run id in a reply, or "".
+// answeredRunID returns the run ID that v contains, or "".
 func answeredRunID(v resp.Value) string {
 	if v.Kind == resp.Error || !conf.ValidRunID(v.Str) {
 		return ""

@@ -5,20 +5,20 @@ import "time"
 // helloState schedules the hellos that are published to an instance.
 type helloState struct {
 	helloAt    time.Duration // last hello that was acknowledged; never = none yet
-	helloBusy  bool          // one is on its way
-	helloNext  time.Duration // no hello before, after an error
-	helloNow   bool          // something changed: send one at once
-	helloEarly time.Duration // by how much the next comes before its period
-	echoes     uint8         // how many of ours its own channel has yet to send back (G-31)
+	helloBusy  bool          // a hello is in flight
+	helloNext  time.Duration // the end of the pause after an error
+	helloNow   bool          // the next hello is due immediately
+	helloEarly time.Duration // how much earlier than its period the next hello is due
+	echoes     uint8         // own hellos that the instance's channel has yet to echo; an extra echo shows that it replicates
 }
 
 // lastHello is what a peer has announced in its hellos.
 type lastHello struct {
-	heardAt  time.Duration // last hello; creation counts
-	hello    string        // the payload of that hello, to know a repetition
-	said     configuration // what that hello says of the master
-	agreedAt time.Duration // the last hello that gave the master the address that we ask for; never
-	claim    claimed       // the address it is said to have moved to
+	heardAt  time.Duration // the time of the last hello, or of the peer's creation
+	hello    string        // its payload, to recognize a repetition; "" = process the next one in full
+	said     configuration // the master's address and config epoch in that hello
+	agreedAt time.Duration // the last hello that named the same master as this Sentinel; never = none
+	claim    claimed       // a new address of the peer that is not accepted yet
 }
 
 // reset stops waiting for the reply to a hello, and for the pause after an error.
@@ -42,7 +42,7 @@ func (s *helloState) takeEcho() bool {
 // staggerHello sends the next hello early, so that instances do not all become due together.
 func (c *Core) staggerHello(i *instance) { i.helloEarly = c.takePhase(c.params.PublishPeriod) }
 
-// ageHello makes the peer's last hello older by d.
+// ageHello makes the peer's last hello older by d, for time that the clock missed while the host was suspended.
 func (p *peer) ageHello(d time.Duration) { p.heardAt = backdated(p.heardAt, d) }
 
 // forgetAgreement discards the peer's confirmation of the master's previous address.

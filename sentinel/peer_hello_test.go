@@ -14,7 +14,7 @@ import (
 	"gosentinel/replication"
 )
 
-// hear gives a rig a hello and returns the events told.
+// hear delivers a hello to a rig and returns the resulting events.
 func (r *rig) hear(payload string) (events []string) {
 	for _, e := range r.step(request(1, "PUBLISH", helloChannel, payload)) {
 		if a, ok := e.Action.(Emit); ok && !a.Event.LogOnly {
@@ -28,7 +28,7 @@ func helloOf(i int, epoch uint64, addr string, config uint64) string {
 	return fmt.Sprintf("10.0.0.3,%d,%s,%d,mm,%s,%d", 26379+i, peerID(i), epoch, addr, config)
 }
 
-// What is not exactly a hello is dropped and changes nothing.
+// A malformed hello is dropped and changes nothing.
 //
 // Rule: B-401, B-420, B-421, B-422, R-19, W-29.
 func TestBadHellos(t *testing.T) {
@@ -66,7 +66,7 @@ func TestBadHellos(t *testing.T) {
 	}
 }
 
-// Complaints about bad hellos do not flood the log, nor remember without end.
+// Bad hellos neither flood the log nor use unbounded memory.
 //
 // Rule: R-19.
 func TestComplaintsAreFew(t *testing.T) {
@@ -148,9 +148,10 @@ func TestConfigurationByHello(t *testing.T) {
 	require.Equal(t, uint64(4), uint64(r.c.epoch), "no configuration is newer than the current epoch, or no attempt could win")
 }
 
-// A configuration whose host name has no IP yet is not taken over: no event, no
-// epoch; the lookup is begun, and again with a later hello if it fails. Once it
-// succeeds the configuration holds at once. Rule: B-435, R-10, W-31.
+// A configuration with an unresolved host name causes no event and changes no epoch. It starts a lookup, which a later
+// hello repeats after a failure, and is adopted as soon as the name resolves.
+//
+// Rule: B-435, R-10, W-31.
 func TestConfigurationWaitsForItsName(t *testing.T) {
 	boot := around(watched("mm", "10.0.0.1", 6379, 2), 1, 1)
 	boot.ResolveHostnames = true
@@ -170,7 +171,7 @@ func TestConfigurationWaitsForItsName(t *testing.T) {
 	require.Equal(t, "10.0.0.7", m.addr.IP)
 }
 
-// Rule: B-401, B-1110, C-63: what our hello says, field by field.
+// Rule: B-401, B-1110, C-63: the fields of this Sentinel's hello.
 func TestHelloPayload(t *testing.T) {
 	boot := watched("mm", "10.0.0.1", 6379, 2)
 	boot.Port = 26379
@@ -188,7 +189,7 @@ func TestHelloPayload(t *testing.T) {
 	require.Equal(t, "10.9.9.9,7"+tail, r.c.helloPayload(m, "10.9.9.9"), "an empty announce-ip is none")
 }
 
-// Rule: W-29: what a forged stream of hellos can make us remember is bounded.
+// Rule: W-29: forged hellos cause only bounded state.
 func TestPeersAreBounded(t *testing.T) {
 	r := newRig(t, watched("mm", "10.0.0.1", 6379, 2))
 	for i := range maxPeers + 10 {
@@ -245,7 +246,7 @@ func TestDownPeersStayVoters(t *testing.T) {
 	require.Len(t, m.peers, 2)
 }
 
-// Rule: S2.7: what a master's INFO can make us remember is bounded.
+// Rule: S2.7: a master's INFO causes only bounded state.
 func TestReplicasAreBounded(t *testing.T) {
 	r := newRig(t, watched("mm", "10.0.0.1", 6379, 2))
 	m := r.c.masters[0]
@@ -255,9 +256,8 @@ func TestReplicasAreBounded(t *testing.T) {
 	require.Equal(t, maxReplicas, len(m.replicas))
 }
 
-// An INFO that is answered by an error is asked for again each second, and at
-// once with the first PONG after another answer, and when an instance is no
-// longer down; a user who may not call INFO is not asked more often for that.
+// After an error, INFO is repeated every second. It is repeated immediately at the first PONG after another reply, and
+// when the instance is no longer down. An ACL that denies INFO causes no extra requests.
 //
 // Rule: B-503, W-12.
 func TestInfoRefusedIsAskedAgain(t *testing.T) {

@@ -11,8 +11,7 @@ import (
 	"gosentinel/internal/wire/resp"
 )
 
-// met is a Sentinel that has heard of two peers and has a link to each, on which
-// nobody has answered yet.
+// met is a Sentinel with links to two peers, neither of which has replied yet.
 func met(t *testing.T, known bool) *wires {
 	t.Helper()
 	boot := down(around(watched("mm", "10.0.0.1", 6379, 2), 1, 0), time.Second)
@@ -38,7 +37,7 @@ func met(t *testing.T, known bool) *wires {
 	return w
 }
 
-// filed tells which peers the file names.
+// filed returns the peers in the configuration file.
 func (w *wires) filed() (ids []string) {
 	st, _ := w.c.Durable()
 	for _, p := range st.Masters[0].Sentinels {
@@ -47,14 +46,15 @@ func (w *wires) filed() (ids []string) {
 	return ids
 }
 
-// Nothing that a peer says counts before it has told its run id, on each new
-// connection, nor if that is another's. Rule: E-6.
+// A peer's replies count only after MYID on each new connection, and not if that returned another run ID.
+//
+// Rule: E-6.
 func TestWhoAnswersAnotherRunIDHasNoVote(t *testing.T) {
 	for _, tc := range []struct {
 		name    string
 		says    resp.Value
 		counts  bool // its opinion and its vote
-		unknown bool // it is taken for a Sentinel that cannot tell
+		unknown bool // it counts as a Sentinel that refuses MYID
 	}{
 		{"its own", resp.Str(peerID(0)), true, false},
 		{"ours", resp.Str(testID), false, false},
@@ -95,8 +95,9 @@ func TestWhoAnswersAnotherRunIDHasNoVote(t *testing.T) {
 	}
 }
 
-// Two peers at one address that will not tell who they are have one vote, that of
-// the newest; both count as voters, as before. Rule: E-6, B-430.
+// Of two peers at one address that refuse MYID, only the newer has a vote. Both count toward the majority.
+//
+// Rule: E-6, B-430.
 func TestOneAddressHasOneVote(t *testing.T) {
 	w := met(t, true)
 	m := w.c.masters[0]
@@ -119,8 +120,10 @@ func TestOneAddressHasOneVote(t *testing.T) {
 	require.NotEqual(t, never, m.peers[0].askedAt, "it is alone at its address again, and asked at once")
 }
 
-// An address where a peer answers by its own run id is nobody else's; elsewhere
-// the latest claim wins, and the number of voters does not fall. Rule: E-6, B-430.
+// A hello cannot take the address of a proven peer. At other addresses the latest hello wins, and the number of voters
+// does not fall.
+//
+// Rule: E-6, B-430.
 func TestAProvenAddressIsNobodyElses(t *testing.T) {
 	w := met(t, false)
 	m := w.c.masters[0]
@@ -144,8 +147,9 @@ func TestAProvenAddressIsNobodyElses(t *testing.T) {
 	require.Equal(t, 3, m.voters())
 }
 
-// A warning tells once a minute of a peer that is somebody else, and when it is
-// itself again. Rule: E-6, W-32.
+// A refuted identity is logged once a minute, and its recovery once.
+//
+// Rule: E-6, W-32.
 func TestAFalsePeerIsTold(t *testing.T) {
 	w := met(t, true)
 	lines := func(v resp.Value) (out []string) {
@@ -162,9 +166,10 @@ func TestAFalsePeerIsTold(t *testing.T) {
 	require.Contains(t, lines(resp.Str("x")), bad+"a process that is not a Sentinel replies at its address")
 }
 
-// Of two peers at one address that will not tell who they are, only under the
-// master that knows both does the older one have no vote: an invention under one
-// master does not silence a Sentinel under another. Rule: E-6, B-430.
+// Of two peers at one address that refuse MYID, the older loses its vote only under a master that knows both. A forged
+// peer of one master therefore cannot affect another master.
+//
+// Rule: E-6, B-430.
 func TestANamesakeSilencesOnlyWhereItIsKnown(t *testing.T) {
 	w := met(t, true)
 	require.Equal(t, "+OK", w.line("sentinel", "monitor", "m2", "10.0.0.9", "6379", "2"))
@@ -186,8 +191,9 @@ func TestANamesakeSilencesOnlyWhereItIsKnown(t *testing.T) {
 	require.False(t, x.mute(), "the namesake is gone")
 }
 
-// What a peer said before its address turned out to be somebody else's counts no
-// more. Rule: E-6, B-320.
+// A peer's earlier opinion is discarded when its identity is refuted.
+//
+// Rule: E-6, B-320.
 func TestWhatTheRefutedSaidIsForgotten(t *testing.T) {
 	w := met(t, true)
 	m := w.c.masters[0]

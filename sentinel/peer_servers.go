@@ -11,9 +11,9 @@ import (
 	"gosentinel/sentinel/internal/hello"
 )
 
-// Each Sentinel discovers replicas on its own, so a leader may not know the server that has the
-// best copy. Before it promotes a server that is not current, it asks its peers for their replicas,
-// and whether the master still replies to them.
+// Each Sentinel discovers replicas on its own, so a leader may not know the server that has the best copy. Before it
+// promotes a server that is not current, it queries its peers for their replicas, and for whether the master still
+// replies to them.
 //
 // Rule: D-16.
 
@@ -23,8 +23,9 @@ type serverQuery struct {
 	answered bool
 }
 
-// queryAndAwaitPeerServers reports whether d must wait, because the table may lack a server. It sends the
-// queries that are still needed.
+// queryAndAwaitPeerServers reports whether the selection d must wait, because a peer may know a server with better
+// data. It sends the queries that are still needed. A manual failover does not wait, and a cluster knows its own
+// members.
 func (c *Core) queryAndAwaitPeerServers(m *master, d *decision) bool {
 	f := &m.failover
 	comparesCopies := d.Action == bestcopy.Wait || d.Basis == bestcopy.BestAvailable
@@ -42,7 +43,7 @@ func (c *Core) queryAndAwaitPeerServers(m *master, d *decision) bool {
 		}
 	}
 	mayStillReply := outstanding && c.now.Mono < f.electedAt+selectAny
-	// Any majority includes a Sentinel that counted each ready server (M-11).
+	// A server becomes ready only once enough Sentinels know it, so any majority includes one that does.
 	if answered < m.need() || mayStillReply {
 		return true
 	}
@@ -51,6 +52,7 @@ func (c *Core) queryAndAwaitPeerServers(m *master, d *decision) bool {
 
 func (r *replica) awaitsFirstInfo() bool { return r.infoAt == never && r.link.refusals == 0 }
 
+// queryServers requests p's view of the master and its replicas, once per connection and attempt.
 func (c *Core) queryServers(p *peer) {
 	query, cn := &p.voteReply.servers, &p.link.cmd
 	if query.sentOn == cn.id || p.link.full() {
@@ -85,6 +87,8 @@ func (c *Core) serversReply(p *peer, v resp.Value, sent pending) {
 	}
 }
 
+// learnFromPeer starts monitoring the replica in one row of a peer's reply, unless an operator has removed it with
+// FORGET.
 func (c *Core) learnFromPeer(m *master, row reply.Fields) {
 	port, validPort := hello.ParsePort(row["port"])
 	addr, validHost := c.addressAsKnown(row["ip"], port)
