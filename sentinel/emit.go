@@ -73,19 +73,6 @@ func (c *Core) say(t event.Type, e event.Event, m *master) {
 	}
 }
 
-// notificationRank returns the priority of an event's notification script in a full queue.
-//
-// Rule: B-923.
-func notificationRank(t event.Type) scripts.Rank {
-	switch {
-	case t.IsSwitch():
-		return scripts.MasterSwitch
-	case t.IsFailoverStep():
-		return scripts.FailoverStep
-	}
-	return scripts.Observation
-}
-
 // logLine writes a line to the log only.
 func (c *Core) logLine(level event.Level, text string) {
 	c.emit(Emit{event.Event{Payload: text, Level: level, LogOnly: true}})

@@ -1,12 +1,9 @@
 package sentinel
 
 import (
-	"fmt"
-
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/internal/rules/health"
 	"gosentinel/internal/rules/membership"
-	"gosentinel/replication"
 	"gosentinel/sentinel/internal/hello"
 )
 
@@ -44,15 +41,5 @@ func (c *Core) isImportedHello(m *master, h *hello.Message, from *instance) bool
 
 // importText completes a sentence about a master that isImporting.
 func (c *Core) importText(m *master) string {
-	in := &m.info
-	progress := "it has no connection"
-	switch {
-	case in.Loading:
-		progress = fmt.Sprintf("it has loaded %d%%", health.LoadedPercent(m.infoText))
-	case in.Syncing:
-		progress = "it is receiving a snapshot"
-	case in.LinkUp:
-		progress = fmt.Sprintf("it is in sync, with a lag of %d s since it last received data", int(in.LastIO.Seconds()))
-	}
-	return "is importing data from " + replication.Join(in.MasterHost, in.MasterPort) + ": " + progress
+	return health.ImportProgress(&m.info, m.infoText)
 }

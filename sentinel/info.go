@@ -316,11 +316,7 @@ func (c *Core) hearKind(i *instance) {
 		c.appease(i.link, problems.NotRedis, "", "reports a role in INFO again")
 		return
 	}
-	mode := "no redis_mode"
-	if _, rest, ok := strings.Cut("\n"+i.infoText, "\nredis_mode:"); ok {
-		mode, _, _ = strings.Cut(rest, "\n")
-		mode = "redis_mode:" + problems.Printable(strings.TrimSuffix(mode, "\r"))
-	}
+	mode := problems.ServerMode(i.infoText)
 	c.complain(i.link, problems.NotRedis, "", "reports no role in INFO (%s), so it is not a Redis server that can be monitored. Check the address", mode)
 }
 

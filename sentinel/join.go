@@ -56,7 +56,7 @@ func (c *Core) isJoining(m *master) bool { return m.addrIsSeed && c.expectsSuper
 
 // notify queues the notification script for a warning.
 func (c *Core) notify(t event.Type, e *event.Event, m *master) {
-	job := scripts.Job{Rank: notificationRank(t), Argv: []string{m.options.NotificationScript, e.Name, e.Payload}, StartAt: c.now.Mono}
+	job := scripts.Job{Rank: scripts.RankOf(t), Argv: []string{m.options.NotificationScript, e.Name, e.Payload}, StartAt: c.now.Mono}
 	switch {
 	case !c.expectsSupervisors(m):
 	case t == event.Monitor:

@@ -18,16 +18,8 @@ import (
 //
 // Rule: G-64, G-65.
 
-const (
-	// masterLately is for how long an instance that was the master is known to be ours,
-	// whatever it says: it comes back as another process.
-	masterLately = 10 * time.Minute
-	// claimants is how many must name it: one alone may be a Sentinel of ours that has
-	// lost its file.
-	claimants = 2
-	// claimsKept bounds those remembered of one replica.
-	claimsKept = 8
-)
+// masterLately is x.
+const masterLately = 10 * time.Minute
 
 // identity is what tells whether a replica is the instance that we knew. The zero
 // value knows nothing.
@@ -35,16 +27,10 @@ type identity struct {
 	member    string        // the run id that it had while it followed our master, or was it
 	masterAt  time.Duration // when it was our master last; 0 = it was not
 	strangeAt time.Duration // since when it is a master that we do not know; 0 = it is not
-	claims    []strangerClaim
+	claims    hello.Claims
 	isReused  bool // see noteReusedAddress
 
 	claimedUntil, aloneUntil time.Duration // as last judged
-}
-
-// strangerClaim is that of a Sentinel that is none of ours, and names a replica as its master.
-type strangerClaim struct {
-	by string // run id
-	at time.Duration
 }
 
 // recognise takes what r says of itself.
@@ -103,19 +89,7 @@ func (c *Core) hearClaim(h *hello.Message, from *instance) {
 	if !ok || at.Same(r.of.addr) || !at.Same(r.addr) && !r.followsAddr(at) {
 		return
 	}
-	claims := r.identity.claims
-	for k := range claims {
-		if claims[k].by == h.RunID {
-			claims[k].at = c.now.Mono
-			c.judgeClaims(r)
-			return
-		}
-	}
-	if len(claims) == claimsKept {
-		copy(claims, claims[1:])
-		claims = claims[:claimsKept-1]
-	}
-	r.identity.claims = append(claims, strangerClaim{h.RunID, c.now.Mono})
+	r.identity.claims.Add(h.RunID, c.now.Mono)
 	c.judgeClaims(r)
 }
 
@@ -126,21 +100,14 @@ func (c *Core) hearClaim(h *hello.Message, from *instance) {
 // Rule: G-64, G-65.
 func (c *Core) judgeClaims(r *replica) {
 	id := &r.identity
-	claimed, until := never, never
-	if len(id.claims) >= claimants && !c.isMember(r) {
-		newest := never
-		for _, x := range id.claims {
-			if end := x.at + 3*c.params.PublishPeriod; end > newest {
-				newest, claimed = end, newest
-			} else {
-				claimed = max(claimed, end)
-			}
-		}
+	id.claimedUntil = never
+	if at, ok := id.claims.ConfirmedAt(); ok && !c.isMember(r) {
+		id.claimedUntil = at + 3*c.params.PublishPeriod
 	}
+	id.aloneUntil = id.claimedUntil
 	if id.strangeAt > 0 {
-		until = id.strangeAt + 2*c.params.PublishPeriod
+		id.aloneUntil = max(id.aloneUntil, id.strangeAt+2*c.params.PublishPeriod)
 	}
-	id.claimedUntil, id.aloneUntil = claimed, max(claimed, until)
 	c.touch(&r.instance)
 }
 
