@@ -70,15 +70,13 @@ func (c *Core) judgeDown(i *instance) {
 	if down {
 		i.sdownSince = c.now.Mono
 		c.event(event.SDown, i, "")
+		c.renewSilentLink(i)
 	} else {
 		i.killSent = false
 		// Back as a master, say, that it is no more: that is to be seen now, not in ten seconds
 		// (W-12).
 		c.askAnew(i)
 		c.event(event.SDownEnd, i, "")
-	}
-	if down {
-		c.renewSilentLink(i)
 	}
 	if i.kind == kindMaster && down {
 		c.masterWentDown(i.of)

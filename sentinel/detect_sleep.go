@@ -44,7 +44,7 @@ func (c *Core) checkWallClock(from Stamp, in Input) {
 		return
 	}
 	jump := time.Duration(c.now.Wall-from.Wall)*time.Millisecond - (c.now.Mono - from.Mono)
-	if _, told := in.(Slept); told {
+	if _, isSuspension := in.(Slept); isSuspension {
 		return // it says how long that was
 	}
 	if jump.Abs() > c.params.TiltTrigger {

@@ -27,7 +27,10 @@ func (c *Core) persisted(in Persisted) {
 	c.disk.Unsaved = required && in.Reason != ""
 	c.writeReturned(in)
 	c.slowDisk = in.Reason != "" || in.Took > slowWrite
-	if in.Reason != "" && in.Seq == 0 && c.votingSuspended.Until == never {
+	// Seq 0 is the test write at startup. If it fails, the previous process may have cast votes that it could not
+	// save either, so this one abstains until it has learned the epochs in use (E-45).
+	failedAtStartup := in.Reason != "" && in.Seq == 0
+	if failedAtStartup && c.votingSuspended.Until == never {
 		invariant.That(len(c.waiting) == 0, "E-45", "voted before learning that the configuration file cannot be written")
 		c.votingSuspended.Until = c.now.Mono + disk.SuspensionSpan
 	}
@@ -35,10 +38,10 @@ func (c *Core) persisted(in Persisted) {
 		return
 	}
 	c.durableSeq = max(c.durableSeq, in.Seq)
-	rest := c.waiting[:0]
+	stillWaiting := c.waiting[:0]
 	for _, w := range c.waiting {
 		if w.seq > c.durableSeq {
-			rest = append(rest, w)
+			stillWaiting = append(stillWaiting, w)
 			continue
 		}
 		// Its candidate has asked each renew meanwhile, unheard behind this answer (L-6).
@@ -46,8 +49,8 @@ func (c *Core) persisted(in Persisted) {
 		c.touch(&w.m.instance) // whether its master may be handing over depends on that (G-31)
 		c.touch(&w.m.node)
 	}
-	clear(c.waiting[len(rest):])
-	c.waiting = rest
+	clear(c.waiting[len(stillWaiting):])
+	c.waiting = stillWaiting
 	c.openVoteReplyGates()
 }
 

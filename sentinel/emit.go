@@ -60,7 +60,10 @@ func (c *Core) sayAddress(t event.Type, m *master, from, to endpointText) {
 func (c *Core) say(t event.Type, e event.Event, m *master) {
 	e.Name, e.Level, e.LogOnly = t.Name(), t.Level(), t.Level() == event.LevelDebug
 	e.Payload = e.Payload[:min(len(e.Payload), maxPayload)]
-	if t.Gate() == event.GateOpen || t.Gate() == event.GateAddress && m.view.seq <= c.durableSeq {
+	// An event waits for pending writes if it could reveal state that a crash would undo. One that reveals only
+	// the master's address need not wait once that address is durable.
+	revealsDurableAddr := t.Gate() == event.GateAddress && m.view.seq <= c.durableSeq
+	if t.Gate() == event.GateOpen || revealsDurableAddr {
 		c.emitNow(Emit{e})
 	} else {
 		c.emit(Emit{e})
@@ -117,7 +120,7 @@ type clientView struct {
 
 // toldLast is the address that clients were told last: not the one of a switch
 // of our own that is still being written.
-func (c *Core) toldLast(m *master) (last endpointText, secret bool) {
+func (c *Core) toldLast(m *master) (last endpointText, isSwitchPending bool) {
 	if m.view.seq > c.durableSeq && m.view.from.host != "" {
 		return m.view.from, true
 	}

@@ -109,9 +109,9 @@ func TestKeepingASynchronousMasterNeedsItsMembers(t *testing.T) {
 // The master's latest offset shows whether it has outgrown a replica.
 func TestRestartedMasterIsPolledFastUntilItIsAccepted(t *testing.T) {
 	c, m := masterWithOneReplica(t)
-	require.Greater(t, c.usualInfoPeriod(&m.instance), fastInfo)
+	require.Greater(t, c.masterInfoPeriod(m), fastInfo)
 	m.copies.history.Pending = 1
-	require.Equal(t, fastInfo, c.usualInfoPeriod(&m.instance))
+	require.Equal(t, fastInfo, c.masterInfoPeriod(m))
 }
 
 // Rule: E-50.

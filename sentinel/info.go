@@ -42,8 +42,11 @@ func (c *Core) inheritedInfoReply(i *instance, v resp.Value, sentAt time.Duratio
 // Rule: B-501, B-503.
 func (c *Core) askInfo(i *instance, until time.Duration) {
 	if due := c.infoDue(i); due > c.now.Mono {
-		// A fast poll that is sent ahead would only be a faster one.
-		if due > until || i.infoNext > c.now.Mono || c.infoPeriod(i) < c.params.InfoPeriod {
+		if due > until || i.infoNext > c.now.Mono {
+			return
+		}
+		// Only the regular poll may be sent early. A fast poll that was sent early would just run faster.
+		if c.infoPeriod(i) < c.params.InfoPeriod {
 			return
 		}
 	}
@@ -82,7 +85,12 @@ func (c *Core) infoDue(i *instance) time.Duration {
 //
 // Rule: B-502, B-503, E-50, E-52, E-56, W-3, W-4, W-12.
 func (c *Core) infoPeriod(i *instance) time.Duration {
-	period := c.usualInfoPeriod(i)
+	var period time.Duration
+	if i.replica != nil {
+		period = c.replicaInfoPeriod(i.replica)
+	} else {
+		period = c.masterInfoPeriod(i.of)
+	}
 	if i.isNode() {
 		period = min(period, c.nodePeriod(i))
 	}
@@ -95,50 +103,64 @@ func (c *Core) infoPeriod(i *instance) time.Duration {
 	if i.awaitsRewriteToJoin() {
 		return min(period, joinPoll)
 	}
-	if i.infoError || i.infoAt == never || i.of.wantsSync() || i.process.fsyncs.Delayed() || i.mayFailBack() {
+	lacksInfo := i.infoError || i.infoAt == never
+	// Synchronous mode, the detection of disk stalls and a failback all depend on changes between replies.
+	if lacksInfo || i.of.wantsSync() || i.process.fsyncs.Delayed() || i.mayFailBack() {
 		return min(period, fastInfo)
 	}
 	return period
 }
 
-func (c *Core) usualInfoPeriod(i *instance) time.Duration {
-	p := c.params
-	r, m := i.replica, i.of
-	f := &m.failover
-	if r == nil {
-		switch {
-		case f.awaitsHandover():
-			return min(p.InfoPeriod, handoverLook)
-		case i.info.Loading && i.process.unchecked && !m.isOnlyWatched():
-			return min(p.InfoPeriod, loadingPoll)
-		// A master that hands over, or may be asked to, has writers that wait (G-31, G-35).
-		case i.role == replication.Replica || i.info.Failover > replication.NoFailover || c.mayBeHandingOver(m):
-			return min(p.InfoPeriod, fastInfo)
-		case m.lagging || m.copies.lossAt != 0 || m.copies.history.Pending > 0:
-			return min(p.InfoPeriod, fastInfo)
-		// Only its offset shows whether it has accepted writes since its replicas lost their links (D-8).
-		case m.link.failure.RejectsWrites() && m.link.failure.Offset == 0:
-			return min(p.InfoPeriod, fastInfo)
-		}
-		return p.InfoPeriod
+// masterInfoPeriod returns the INFO period that the state of m requires. It is short while a decision waits for m.
+func (c *Core) masterInfoPeriod(m *master) time.Duration {
+	regular := c.params.InfoPeriod
+	switch {
+	case m.failover.awaitsHandover():
+		return min(regular, handoverLook)
+	// Its data can be compared with that of the replicas only after it has loaded.
+	case m.info.Loading && m.process.unchecked && !m.isOnlyWatched():
+		return min(regular, loadingPoll)
+	// Writers wait while a master is in a switchover, so its end must be seen soon (G-31, G-35).
+	case m.role == replication.Replica || m.info.Failover > replication.NoFailover || c.mayBeHandingOver(m):
+		return min(regular, fastInfo)
+	// A lag, a loss of data and a restart are all evaluated against the master's current offset.
+	case m.lagging || m.copies.lossAt != 0 || m.copies.history.Pending > 0:
+		return min(regular, fastInfo)
+	// Only its offset shows whether it has accepted writes since its replicas lost their links (D-8).
+	case m.link.failure.RejectsWrites() && m.link.failure.Offset == 0:
+		return min(regular, fastInfo)
 	}
+	return regular
+}
+
+// replicaInfoPeriod returns the INFO period that the state of r requires. A failover learns the result of each
+// step from INFO, so the period is shortest for the replica that the current step waits for.
+func (c *Core) replicaInfoPeriod(r *replica) time.Duration {
+	regular, m := c.params.InfoPeriod, r.of
+	f := &m.failover
 	switch {
 	case r.promoted && f.awaitsHandover():
 		return replication.HandoverPoll(c.now.Mono - f.sentAt)
 	case r.promoted && f.state == stateWaitPromotion:
 		return replication.PromotionPoll(f.polls)
 	case f.state == stateSelectSlave:
-		return min(p.InfoPeriod, selectPoll)
-	case i.info.Loading && i.process.unchecked && m.copies.lossAt != 0:
-		return min(p.InfoPeriod, loadingPoll)
+		return min(regular, selectPoll)
+	// The master has lost data, and r may turn out to have it after loading.
+	case r.info.Loading && r.process.unchecked && m.copies.lossAt != 0:
+		return min(regular, loadingPoll)
+	// It occupies one of the parallel-syncs slots until INFO shows that it is in sync.
 	case r.reconf == reconfSent || r.reconf == reconfInProgress:
-		return min(p.InfoPeriod, replication.SyncPoll(c.now.Mono-r.sentAt))
+		return min(regular, replication.SyncPoll(c.now.Mono-r.sentAt))
 	case r.demoting:
-		return min(p.InfoPeriod, replication.SyncPoll(c.now.Mono-r.demotedAt))
-	case m.odown || m.failover.state != stateNone || r.unlinked() || r.stray() || r.stale.pending, r.stranded.Watching():
-		return min(p.InfoPeriod, fastInfo)
+		return min(regular, replication.SyncPoll(c.now.Mono-r.demotedAt))
+	// A failover selects among replicas with recent INFO, and a lost link can be the first sign of an outage.
+	case m.odown, f.state != stateNone, r.unlinked():
+		return min(regular, fastInfo)
+	// Repointing a replica and disconnecting its clients happen only after an INFO reply.
+	case r.stray(), r.stale.pending, r.stranded.Watching():
+		return min(regular, fastInfo)
 	}
-	return p.InfoPeriod
+	return regular
 }
 
 const (
@@ -364,16 +386,16 @@ const maxReplicas = 4096
 // learnReplica makes a replica known that the master lists.
 //
 // Rule: B-102, B-511.
-func (c *Core) learnReplica(m *master, rep replication.Reported) {
+func (c *Core) learnReplica(m *master, listed replication.Reported) {
 	// By the text first: the same lines come with every INFO, and resolving each is dear (W-34).
-	if len(m.replicas) >= maxReplicas || m.lists(rep) || rep.Host == membership.HiddenHost {
+	if len(m.replicas) >= maxReplicas || m.lists(listed) || listed.Host == membership.HiddenHost {
 		return
 	}
-	addr, ok := c.address(rep.Host, rep.Port)
+	addr, ok := c.address(listed.Host, listed.Port)
 	if !ok {
-		if rep.Host != m.badReplica {
-			m.badReplica = rep.Host
-			c.logLine(event.LevelWarning, "Failed to resolve hostname '"+rep.Host+"'")
+		if listed.Host != m.badReplica {
+			m.badReplica = listed.Host
+			c.logLine(event.LevelWarning, "Failed to resolve hostname '"+listed.Host+"'")
 		}
 		return
 	}
@@ -386,147 +408,11 @@ func (c *Core) learnReplica(m *master, rep replication.Reported) {
 }
 
 // lists reports whether a replica of m has the address that is spelled so.
-func (m *master) lists(rep replication.Reported) bool {
+func (m *master) lists(listed replication.Reported) bool {
 	for _, r := range m.replicas {
-		if r.addr.Port == rep.Port && r.addr.Host == rep.Host {
+		if r.addr.Port == listed.Port && r.addr.Host == listed.Host {
 			return true
 		}
 	}
 	return false
-}
-
-// looksSane reports whether m is a master that replicas may be pointed to.
-//
-// Rule: B-522.
-func (c *Core) looksSane(m *master) bool {
-	unchecked := m.copies.comparing || m.copies.unfit || m.process.unchecked
-	return m.role == replication.Master && !m.sdown && !m.odown && !unchecked &&
-		c.now.Mono-m.infoAt <= 2*c.params.InfoPeriod
-}
-
-// stray reports whether r says that it is a master, or follows something else
-// than the master that we watch. One that this serves follows it, by whatever
-// name.
-//
-// Rule: R-24.
-func (r *replica) stray() bool {
-	if r.infoAt == never {
-		return false
-	}
-	if r.role != replication.Replica {
-		return r.role == replication.Master
-	}
-	return !r.followsAddr(r.of.addr) && (!r.of.serves(r) || r.followsDeadIP())
-}
-
-// unlinked reports whether r says that its link to its master is not up; right
-// after a change of master that has lasted for 0 s.
-//
-// Rule: B-502.
-func (r *replica) unlinked() bool {
-	return r.info.LinkDown != 0 || r.info.Role == replication.Replica && !r.info.LinkUp
-}
-
-// followsAddr reports whether r follows a.
-func (r *replica) followsAddr(a replication.Addr) bool { return r.reportsToFollow(a) }
-
-// reportsToFollow reports whether i last reported to follow a.
-func (i *instance) reportsToFollow(a replication.Addr) bool {
-	in := &i.info
-	return in.MasterPort == a.Port && (a.HasIP(in.MasterHost) || equalFold(in.MasterHost, a.Host) || i.of.peerReachesAt(a, in.MasterHost))
-}
-
-// considerRole turns a stray replica back to the master: one that claims to be
-// a master, or one that follows another.
-//
-// Rule: behaviour.md 5.3, B-523, B-524, W-12, W-14, E-53, E-57, G-64.
-func (c *Core) considerRole(m *master, r *replica) {
-	// Told whatever else holds: the order has been given and obeyed.
-	if r.role == replication.Replica && r.demoting {
-		r.demoting = false
-		c.event(event.ConvertToSlave, &r.instance, "")
-	}
-	if c.tilt || c.disk.Blocking || !r.stray() || c.leavesAlone(r) || c.maintenanceLeaves(m, r) || r.promoted || r.is(&m.instance) || m.failover.state != stateNone || !c.looksSane(m) || !r.connected() || c.isDeaf(m) {
-		return
-	}
-	// Who was told a moment ago cannot have obeyed yet. What is left of a failover has its own slots.
-	if c.now.Mono-r.demotedAt < demoteAgain || c.outvoted(m) || r.isNode() || r.left || r.nameUnchecked() {
-		return
-	}
-	if !c.ensureSafeToRepoint(m, r) || r == m.cutOverTarget() {
-		return
-	}
-	if r.role == replication.Master {
-		// An old master that comes back need not wait until ours is asked what it is (B-522). One that has
-		// followed may just have taken over from it (G-30).
-		if c.now.Mono < c.convertTime(m, r) || (r.followed || !c.convertsAtOnce(m, r)) && !c.ensureMasterInfoSince(m, r.roleSince) {
-			return
-		}
-		c.follow(r, m.addr)
-		r.demotedAt = c.now.Mono
-		if c.convertsAtOnce(m, r) {
-			// Its event comes when it is a replica, since orders can be refused (E-57).
-			r.demoting = true
-			return
-		}
-		c.event(event.ConvertToSlave, &r.instance, "")
-		return
-	}
-	if c.now.Mono < c.fixTime(m, r) || !m.leftBehind(r) && !c.ensureMasterInfoSince(m, r.confSince) || c.followsAlias(m, r) {
-		return
-	}
-	c.follow(r, m.addr)
-	r.demotedAt = c.now.Mono
-	c.event(event.FixSlaveConfig, &r.instance, "")
-}
-
-// demoteAgain is the least time between two SLAVEOF to one stray replica.
-const demoteAgain = time.Second
-
-// convertsAtOnce reports whether a replica that claims to be a master is an
-// old master that has come back, or a replica tried in vain: never announced
-// by anybody as the master of a newer configuration. Where we gave a vote whose
-// outcome we do not know, whether we still know for whom or not, it may be the
-// master whose announcement is on its way.
-//
-// Rule: W-12, E-44, E-53, E-57.
-func (c *Core) convertsAtOnce(m *master, r *replica) bool {
-	if m.ballot.Unfinished(m.configEpoch) || !c.confirmed(m) {
-		return false
-	}
-	return (!r.followed || r.unconfirmedPromotion) && c.mayDemote(&r.instance)
-}
-
-// convertTime is when a replica that claims to be a master may be converted.
-func (c *Core) convertTime(m *master, r *replica) time.Duration {
-	if c.convertsAtOnce(m, r) {
-		return c.now.Mono
-	}
-	return max(r.roleSince, r.lastDown(), never) + c.demotionWait()
-}
-
-// follow sends the transaction that makes r a replica of a.
-//
-// Rule: B-713, E-40.
-func (c *Core) follow(r *replica, a replication.Addr) {
-	c.sendOrder(&r.instance, a)
-	r.infoPoll.request()
-	c.touch(&r.instance)
-}
-
-// isDeaf reports whether peers of m that are well have announced nothing for long: ours may be a configuration of the past.
-//
-// Rule: G-98, R-24.
-func (c *Core) isDeaf(m *master) bool {
-	silent := false
-	for _, p := range m.peers {
-		if p.sdown || p.mute() || !p.connected() {
-			continue
-		}
-		if c.now.Mono-p.heardAt <= 3*c.params.PublishPeriod {
-			return false
-		}
-		silent = true
-	}
-	return silent
 }

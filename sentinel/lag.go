@@ -37,7 +37,8 @@ func (c *Core) observeLag(i *instance) {
 		}
 		m.head.ObserveReplica(&r.info)
 		// Repeat the measurement soon, so that a short spike is not reported for a whole INFO period.
-		if r.role == replication.Replica && r.info.LinkUp && r.lag.Bytes() > notable && !m.lagging {
+		isLinked := r.role == replication.Replica && r.info.LinkUp
+		if isLinked && r.lag.Bytes() > notable && !m.lagging {
 			m.lagging = true
 			c.touch(&m.instance)
 		}
@@ -68,8 +69,9 @@ func (c *Core) lagOf(r *replica) (bytes int64, known bool) {
 
 // lagBytes is r's replication lag, provided that it holds the master's data set.
 func (c *Core) lagBytes(r *replica) int64 {
+	isOverdue := r.infoPoll.isAwaited && c.now.Mono-r.infoAsked > lagReplyTime
 	// A frozen replica cannot be measured, and must not keep its last good figure.
-	if r.sdown || !r.connected() || r.infoError || r.infoPoll.isAwaited && c.now.Mono-r.infoAsked > lagReplyTime {
+	if r.sdown || !r.connected() || r.infoError || isOverdue {
 		return r.of.head.Ahead(r.info.Offset)
 	}
 	return r.lag.Bytes()

@@ -19,15 +19,15 @@ import (
 // that removing a master and adding it again forgets none.
 //
 // Rule: K-2.8, E-18, E-21.
-func (c *Core) addMaster(name string, addr replication.Addr, options conf.Options, of *shard) *master {
+func (c *Core) addMaster(name string, addr replication.Addr, options conf.Options, sh *shard) *master {
 	invariant.That(c.byName[name] == nil, "K-2.8", "%s is already monitored", name)
-	m := c.newMaster(name, addr, options, of)
+	m := c.newMaster(name, addr, options, sh)
 	c.masters = append(c.masters, m)
 	c.byName[name] = m
 	c.byAddr.Add(m, m.addr)
 	c.attachNewLink(&m.instance)
-	if of != nil {
-		of.of.shards = append(of.of.shards, m)
+	if sh != nil {
+		sh.of.shards = append(sh.of.shards, m)
 	}
 	c.bindName(&m.instance)
 	c.touch(&m.instance)
@@ -36,9 +36,9 @@ func (c *Core) addMaster(name string, addr replication.Addr, options conf.Option
 }
 
 // newMaster returns a master that is not yet listed or linked.
-func (c *Core) newMaster(name string, addr replication.Addr, options conf.Options, of *shard) *master {
+func (c *Core) newMaster(name string, addr replication.Addr, options conf.Options, sh *shard) *master {
 	m := &master{
-		shard:          of,
+		shard:          sh,
 		options:        options,
 		odownState:     odownState{odownSince: never},
 		disputed:       never,
@@ -68,7 +68,7 @@ func (c *Core) newMaster(name string, addr replication.Addr, options conf.Option
 // and a line with our own run id is none.
 //
 // Rule: B-1104, C-52, E-18, E-21, E-24.
-func (c *Core) load(f *conf.Master, of *shard) error {
+func (c *Core) load(f *conf.Master, sh *shard) error {
 	addr, ok := c.address(f.Addr.Host, f.Addr.Port)
 	if !ok {
 		return fmt.Errorf("master %s: invalid address %s", f.Name, replication.Join(f.Addr.Host, f.Addr.Port))
@@ -76,7 +76,7 @@ func (c *Core) load(f *conf.Master, of *shard) error {
 	if c.byName[f.Name] != nil {
 		return fmt.Errorf("master %s: duplicate name", f.Name)
 	}
-	m := c.addMaster(f.Name, addr, f.Options.Clone(), of)
+	m := c.addMaster(f.Name, addr, f.Options.Clone(), sh)
 	c.loadEpochs(m, f)
 	m.loadSeed(f)
 	c.resumeMaintenance(m)

@@ -33,6 +33,12 @@ type identity struct {
 	claimedUntil, aloneUntil time.Duration // as last judged
 }
 
+// strangerClaim records a hello in which an unknown Sentinel names a server as its master.
+type strangerClaim struct {
+	by string // run ID
+	at time.Duration
+}
+
 // recognise takes what r says of itself.
 //
 // Rule: G-64.
@@ -68,8 +74,11 @@ func (r *replica) sharesGroupData() bool {
 	if r.identity.member != "" && r.identity.member == r.runID {
 		return true
 	}
-	for _, data := range []string{in.ReplID, in.ReplID2} {
-		if data != "" && data != replication.NoReplID && (data == m.info.ReplID || data == m.info.ReplID2 || m.isGroupReplID(data)) {
+	for _, id := range []string{in.ReplID, in.ReplID2} {
+		if id == "" || id == replication.NoReplID {
+			continue
+		}
+		if id == m.info.ReplID || id == m.info.ReplID2 || m.isGroupReplID(id) {
 			return true
 		}
 	}
@@ -86,8 +95,11 @@ func (c *Core) hearClaim(h *hello.Message, from *instance) {
 	}
 	r := from.replica
 	at, ok := c.addressAsKnown(h.MasterIP, h.MasterPort)
-	if !ok || at.Same(r.of.addr) || !at.Same(r.addr) && !r.followsAddr(at) {
+	if !ok || at.Same(r.of.addr) {
 		return
+	}
+	if !at.Same(r.addr) && !r.followsAddr(at) {
+		return // the hello is about a group that r does not belong to
 	}
 	r.identity.claims.Add(h.RunID, c.now.Mono)
 	c.judgeClaims(r)
@@ -162,7 +174,8 @@ func (c *Core) isStranger(m *master, h *hello.Message, from *instance) bool {
 // noteReusedAddress checks whether an unrelated server runs at the address of a replaced one. Making it
 // a replica would erase its data, so the result outlasts a later shortage of replicas.
 func (c *Core) noteReusedAddress(r *replica) {
-	isUnrelated := r.stray() && !r.sharesGroupData() && (r.role == replication.Master || c.sourceOf(&r.instance) == bestcopy.Outside)
+	hasOtherData := r.stray() && !r.sharesGroupData()
+	isUnrelated := hasOtherData && (r.role == replication.Master || c.sourceOf(&r.instance) == bestcopy.Outside)
 	isReused := isUnrelated && (r.identity.isReused || c.isSurplus(r))
 	if isReused != r.identity.isReused {
 		r.identity.isReused = isReused

@@ -68,7 +68,7 @@ func (c *Core) considerStalledLink(m *master, r *replica) {
 	r.linkWatch.Stop()
 	c.logLine(event.LevelNotice, "Reconnecting "+r.describe(c)+" to its master: both respond again, but the replication link is stalled")
 	if m.synchronous() && m.connected() && sample.BlocksWrites(m.sync.record.Replicas) {
-		c.sendGated(&m.link.cmd, pending{is: sendRelink, inst: &m.instance}, []string{m.rename("CLIENT"), "KILL", "TYPE", "slave"})
+		c.closeReplicaLinks(m)
 	}
 	cmds := [][]string{{m.rename("CLIENT"), "KILL", "TYPE", "master"}}
 	if repair == health.RedialLink {
@@ -85,7 +85,11 @@ func (c *Core) considerStalledLink(m *master, r *replica) {
 // Rule: M-7.
 func (c *Core) closeLinksOfFormerIP(m *master, r *replica) {
 	n := m.boundName
-	if n == nil || n.FormerIP == "" || slices.Contains(n.Relinked, m.addr.Port) || m.sync.record.Twin(&m.info) == nil {
+	if n == nil || n.FormerIP == "" {
+		return
+	}
+	isRepaired := slices.Contains(n.Relinked, m.addr.Port)
+	if isRepaired || m.sync.record.Twin(&m.info) == nil {
 		return
 	}
 	// The command closes the working links too. They reconnect immediately, but a full sync would start over.
@@ -95,6 +99,11 @@ func (c *Core) closeLinksOfFormerIP(m *master, r *replica) {
 	}
 	n.Relinked = append(n.Relinked, m.addr.Port)
 	c.logLine(event.LevelNotice, "Closing the replication links of "+m.describe(c)+", because it still has links at its former IP "+n.FormerIP)
+	c.closeReplicaLinks(m)
+}
+
+// closeReplicaLinks makes m close all its replication links. The replicas then reconnect.
+func (c *Core) closeReplicaLinks(m *master) {
 	c.sendGated(&m.link.cmd, pending{is: sendRelink, inst: &m.instance}, []string{m.rename("CLIENT"), "KILL", "TYPE", "slave"})
 }
 

@@ -75,7 +75,8 @@ func TestClaimOnAReplicaChangesOnlyWhenItIsJudged(t *testing.T) {
 	c, m := settledMaster(t)
 	r := m.replicas[0]
 	r.info.ReplID = peerID(2)
-	r.identity.claims = []strangerClaim{{by: peerID(0), at: c.now.Mono}, {by: peerID(1), at: c.now.Mono}}
+	r.identity.claims.Add(peerID(0), c.now.Mono)
+	r.identity.claims.Add(peerID(1), c.now.Mono)
 	c.judgeClaims(r)
 	require.True(t, r.entry().queued)
 	m.info.ReplID = r.info.ReplID

@@ -77,7 +77,7 @@ var defects = []defect{
 	}},
 	{name: "what a switch has left is forgotten", transcript: "straggler.txt", shows: `(?s)10.0.0.4:6379 slave of 10.0.0.1:6379 \(down\)`, edits: []edit{
 		{"sentinel/failover_repoint.go", "r.left, r.reconf, r.sentAt = true, was.reconf, was.sentAt", "r.left = false"},
-		{"sentinel/info.go", "if c.now.Mono < c.fixTime(m, r) ||", "if true ||"},
+		{"sentinel/info_stray.go", "if c.now.Mono < c.fixTime(m, r) {", "if true {"},
 	}},
 	{name: "a node of a cluster is ordered about", transcript: "cluster-node.txt", shows: `BROKEN .* E-83: .*`, edits: []edit{
 		{"sentinel/failover.go", "	case r.isNode():\n	case f.kind", "	case false:\n	case f.kind"},
@@ -93,7 +93,7 @@ var defects = []defect{
 	{name: "an INFO that was refused is asked for a period later", transcript: "busy-old-master.txt", shows: `\+27\.\d+s \+convert-to-slave`, edits: []edit{
 		{"sentinel/detect_sdown.go", "\t\tc.askAnew(i)\n\t\tc.event(", "\t\tc.event("},
 		{"sentinel/link_ping.go", "if pong && l.unwell {", "if false {"},
-		{"sentinel/info.go", "if i.infoError || i.infoAt == never || ", "if "},
+		{"sentinel/info.go", "lacksInfo := i.infoError || i.infoAt == never", "lacksInfo := false"},
 		{"sentinel/failover.go", "if m.link.cmd.state == connClosed || m.isNode() || ", "if m.sdown || m.isNode() || "},
 	}},
 	{name: "a promotion is judged by the reply", transcript: "no-multi.txt", shows: `aborted: it replied ERR EXEC`, edits: []edit{
@@ -185,7 +185,7 @@ var defects = []defect{
 		{"sentinel/failover_order.go", "invariant.That(m.ballot.Epoch == f.epoch", "invariant.That(f.forced || m.ballot.Epoch == f.epoch"},
 	}},
 	{name: "a vote without a name holds nothing back", transcript: "voter-restarts-isolated.txt", shows: `< s2: SLAVEOF 10.0.0.1 6379`, edits: []edit{
-		{"sentinel/info.go", "if m.ballot.Unfinished(m.configEpoch) || !c.confirmed(m)", `if m.ballot.Unfinished(m.configEpoch) && m.ballot.Vote != "" || !c.confirmed(m)`},
+		{"sentinel/info_stray.go", "if m.ballot.Unfinished(m.configEpoch) || !c.confirmed(m)", `if m.ballot.Unfinished(m.configEpoch) && m.ballot.Vote != "" || !c.confirmed(m)`},
 	}},
 	{name: "forced for having waited in TILT", transcript: "manual-in-tilt.txt", shows: `BROKEN .* I-5: .*`, edits: []edit{
 		{"sentinel/failover_state.go", "f.startedAt = c.now.Mono", ""},
@@ -228,7 +228,7 @@ var defects = []defect{
 		{"sentinel/detect_odown.go", `"*", m.failover.wantsVotes() && !c.disk.Stalled`, `"*", m.failover.wantsVotes()`},
 	}},
 	{name: "a sick disk is kept from the peers", rule: "I-14", edits: []edit{
-		{"sentinel/durable_sick.go", "Silent: !c.disk.Failing", "Silent: false"},
+		{"sentinel/durable_stall.go", "Silent: !c.disk.Failing", "Silent: false"},
 	}},
 	{name: "a hello's word is taken for who answers", rule: "I-13", edits: []edit{
 		{"sentinel/peer_identity.go", "		return proofGiven\n	}\n	return proofRefuted", "		return proofGiven\n	}\n	return proofGiven"},
@@ -267,7 +267,7 @@ var defects = []defect{
 	}},
 	{name: "no replica is repointed", rule: "I-11", edits: []edit{
 		{"sentinel/failover_repoint.go", "c.sendFollow(m, r, event.SlaveReconfSent)", ""},
-		{"sentinel/info.go", "if c.now.Mono < c.fixTime(m, r) ||", "if true ||"},
+		{"sentinel/info_stray.go", "if c.now.Mono < c.fixTime(m, r) {", "if true {"},
 	}},
 	{name: "a master that has handed over is kept", rule: "I-24", first: 3, edits: []edit{
 		{"internal/rules/bestcopy/adopt.go", "case !t.AdoptHandover,", "case true,"},

@@ -1,0 +1,249 @@
+package sentinel
+
+import (
+	"time"
+
+	"gosentinel/quorum"
+	"gosentinel/replication"
+	"gosentinel/sentinel/event"
+)
+
+// This file returns stray replicas to their master outside a failover. A replica is stray if it reports the master
+// role or replicates from another server. SLAVEOF erases its data, so each step first rules out that this Sentinel
+// is the one with the outdated configuration.
+
+// looksSane reports whether m is a master that replicas may be pointed to.
+//
+// Rule: B-522.
+func (c *Core) looksSane(m *master) bool {
+	isWorkingMaster := m.role == replication.Master && !m.sdown && !m.odown
+	// A replica would replace its data with that of a master that has restarted with less.
+	mayLackData := m.copies.comparing || m.copies.unfit || m.process.unchecked
+	hasRecentInfo := c.now.Mono-m.infoAt <= 2*c.params.InfoPeriod
+	return isWorkingMaster && !mayLackData && hasRecentInfo
+}
+
+// stray reports whether r says that it is a master, or follows something else
+// than the master that we watch. One that this serves follows it, by whatever
+// name.
+//
+// Rule: R-24.
+func (r *replica) stray() bool {
+	if r.infoAt == never {
+		return false
+	}
+	if r.role != replication.Replica {
+		return r.role == replication.Master
+	}
+	return !r.followsAddr(r.of.addr) && (!r.of.serves(r) || r.followsDeadIP())
+}
+
+// unlinked reports whether r says that its link to its master is not up; right
+// after a change of master that has lasted for 0 s.
+//
+// Rule: B-502.
+func (r *replica) unlinked() bool {
+	return r.info.LinkDown != 0 || r.info.Role == replication.Replica && !r.info.LinkUp
+}
+
+// followsAddr reports whether r follows a.
+func (r *replica) followsAddr(a replication.Addr) bool { return r.reportsToFollow(a) }
+
+// reportsToFollow reports whether i last reported to follow a.
+func (i *instance) reportsToFollow(a replication.Addr) bool {
+	in := &i.info
+	if in.MasterPort != a.Port {
+		return false
+	}
+	return a.HasIP(in.MasterHost) || equalFold(in.MasterHost, a.Host) || i.of.peerReachesAt(a, in.MasterHost)
+}
+
+// considerRole turns a stray replica back to the master: one that claims to be
+// a master, or one that follows another.
+//
+// Rule: behaviour.md 5.3, B-523, B-524, W-12, W-14, E-53, E-57, G-64.
+func (c *Core) considerRole(m *master, r *replica) {
+	// Told whatever else holds: the order has been given and obeyed.
+	if r.role == replication.Replica && r.demoting {
+		r.demoting = false
+		c.event(event.ConvertToSlave, &r.instance, "")
+	}
+	if !c.needsRepointing(r) || !c.mayReconfigure(m) {
+		return
+	}
+	// After an operator has promoted the cut-over target, the Sentinels adopt it and must not demote it.
+	if !c.ensureSafeToRepoint(m, r) || r == m.cutOverTarget() {
+		return
+	}
+	if r.role == replication.Master {
+		c.demoteStrayMaster(m, r)
+	} else {
+		c.repointStrayReplica(m, r)
+	}
+}
+
+// needsRepointing reports whether r does not follow its master, and nothing about r forbids sending it SLAVEOF now.
+func (c *Core) needsRepointing(r *replica) bool {
+	m := r.of
+	switch {
+	case !r.stray(), !r.connected():
+	case c.leavesAlone(r): // it may belong to another group, whose data a full sync would erase
+	case c.maintenanceLeaves(m, r): // an operator may have changed it on purpose
+	case r.promoted: // a failover is making it the master
+	case r.is(&m.instance): // it is the master under another address, and would replicate from itself
+	case r.isNode(): // Redis Cluster assigns the roles of its nodes
+	case r.left: // the last failover still repoints it, within the limit of parallel-syncs
+	case r.nameUnchecked(): // its host name may resolve to another server by now
+	case c.now.Mono-r.demotedAt < demoteAgain: // wait for the previous SLAVEOF to take effect
+	default:
+		return true
+	}
+	return false
+}
+
+// mayReconfigure reports whether this Sentinel is sure enough of m to point replicas to it outside a failover.
+func (c *Core) mayReconfigure(m *master) bool {
+	switch {
+	case c.tilt: // after a stall, its observations may be outdated
+	case c.disk.Blocking: // the command would wait for the disk, and could be outdated when it is sent
+	case m.failover.state != stateNone: // the failover repoints the replicas itself
+	case !c.looksSane(m): // the replica would copy a server that is down, is no master or has lost data
+	case c.isDeaf(m): // it may have missed a newer configuration
+	case c.outvoted(m): // a majority announces another address in the same config epoch
+	default:
+		return true
+	}
+	return false
+}
+
+// demoteStrayMaster makes r, which reports the master role, a replica of m once its waiting time has passed.
+func (c *Core) demoteStrayMaster(m *master, r *replica) {
+	if c.now.Mono < c.convertTime(m, r) {
+		return
+	}
+	// A server that has been a replica may just have swapped roles with m (G-30), so m must confirm its role
+	// first. A former master that returns is demoted without that delay, because it accepts writes (B-522).
+	mayHaveSwapped := r.followed || !c.convertsAtOnce(m, r)
+	if mayHaveSwapped && !c.ensureMasterInfoSince(m, r.roleSince) {
+		return
+	}
+	c.follow(r, m.addr)
+	r.demotedAt = c.now.Mono
+	if c.convertsAtOnce(m, r) {
+		// The server can reject the command, so the event waits until it reports the replica role (E-57).
+		r.demoting = true
+		return
+	}
+	c.event(event.ConvertToSlave, &r.instance, "")
+}
+
+// repointStrayReplica points r, which replicates from another server, to m once its waiting time has passed.
+func (c *Core) repointStrayReplica(m *master, r *replica) {
+	if c.now.Mono < c.fixTime(m, r) {
+		return
+	}
+	// Unless a failover has missed r, a client has repointed it, and may have changed the role of m too.
+	if !m.leftBehind(r) && !c.ensureMasterInfoSince(m, r.confSince) {
+		return
+	}
+	if c.followsAlias(m, r) {
+		return // it already replicates from m, under another address
+	}
+	c.follow(r, m.addr)
+	r.demotedAt = c.now.Mono
+	c.event(event.FixSlaveConfig, &r.instance, "")
+}
+
+// demoteAgain is the least time between two SLAVEOF to one stray replica.
+const demoteAgain = time.Second
+
+// convertsAtOnce reports whether a replica that claims to be a master is an
+// old master that has come back, or a replica tried in vain: never announced
+// by anybody as the master of a newer configuration. Where we gave a vote whose
+// outcome we do not know, whether we still know for whom or not, it may be the
+// master whose announcement is on its way.
+//
+// Rule: W-12, E-44, E-53, E-57.
+func (c *Core) convertsAtOnce(m *master, r *replica) bool {
+	if m.ballot.Unfinished(m.configEpoch) || !c.confirmed(m) {
+		return false
+	}
+	return (!r.followed || r.unconfirmedPromotion) && c.mayDemote(&r.instance)
+}
+
+// convertTime is when a replica that claims to be a master may be converted.
+func (c *Core) convertTime(m *master, r *replica) time.Duration {
+	if c.convertsAtOnce(m, r) {
+		return c.now.Mono
+	}
+	return max(r.roleSince, r.lastDown(), never) + c.demotionWait()
+}
+
+// follow sends the transaction that makes r a replica of a.
+//
+// Rule: B-713, E-40.
+func (c *Core) follow(r *replica, a replication.Addr) {
+	c.sendOrder(&r.instance, a)
+	r.infoPoll.request()
+	c.touch(&r.instance)
+}
+
+// isDeaf reports whether peers of m that are well have announced nothing for long: ours may be a configuration of the past.
+//
+// Rule: G-98, R-24.
+func (c *Core) isDeaf(m *master) bool {
+	hasHealthyPeer := false
+	for _, p := range m.peers {
+		if p.sdown || p.mute() || !p.connected() {
+			continue
+		}
+		if c.now.Mono-p.heardAt <= 3*c.params.PublishPeriod {
+			return false
+		}
+		hasHealthyPeer = true
+	}
+	return hasHealthyPeer
+}
+
+// demotionWait is how long Redis Sentinel leaves an unexpected master alone, so that the hello which
+// announces it can arrive.
+func (c *Core) demotionWait() time.Duration { return 4 * c.params.PublishPeriod }
+
+// mayDemote reports whether i, which unexpectedly reports the master role, may be demoted or detached.
+// Otherwise it may be the master that the peers have just promoted.
+//
+// Rule: B-525.
+func (c *Core) mayDemote(i *instance) bool {
+	m := i.of
+	if c.now.Mono >= i.roleSince+c.demotionWait() {
+		return true
+	}
+	if !c.confirmed(m) {
+		return false
+	}
+	// A leader requests the vote of every running Sentinel, but may not have reached one that is starting.
+	starting := i.roleSince < m.monitoredSince+c.demotionWait()
+	return !starting || c.peersShowNoElection(m, i.roleSince)
+}
+
+// peersShowNoElection reports whether the hellos received since a time rule out an unannounced promotion
+// before that time. The announced address does not, because a leader changes it only afterwards.
+func (c *Core) peersShowNoElection(m *master, since time.Duration) bool {
+	// An election raises the current epoch of its voters first, and their hellos raise this Sentinel's.
+	if c.epoch > m.configEpoch {
+		return false
+	}
+	if c.now.Mono < c.discoveryEnd(m) {
+		return false
+	}
+	confirmations := 1 // this Sentinel
+	for _, p := range m.peers {
+		switch {
+		case c.tells(p) && p.heardAt > since:
+			confirmations++
+		case !p.sdown && !p.mute() && !p.dead():
+			return false // it may be forcing a failover without votes
+		}
+	}
+	return confirmations >= quorum.Majority(m.voters())
+}
