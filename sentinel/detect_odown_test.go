@@ -31,8 +31,7 @@ func quorumOf3(t *testing.T) *wires {
 	return w
 }
 
-// loseMaster lets the master fall silent until it is SDOWN and returns what is
-// sent in that step.
+// loseMaster makes the master unresponsive until it is SDOWN, and returns what is sent in that step.
 func (w *wires) loseMaster() []string {
 	m := w.c.masters[0]
 	for !m.sdown {
@@ -60,7 +59,7 @@ func asks(cmds []string) (n int) {
 	return n
 }
 
-// On SDOWN everybody is asked at once. Rule: E-1, B-321, W-6.
+// On SDOWN, all peers and replicas are queried immediately. Rule: E-1, B-321, W-6.
 func TestSDownAsksAtOnce(t *testing.T) {
 	w := quorumOf3(t)
 	w.reply(7000, "INFO", resp.Str("role:slave\r\nmaster_host:10.0.0.1\r\nmaster_port:6379\r\nmaster_link_status:up\r\n"))
@@ -70,8 +69,8 @@ func TestSDownAsksAtOnce(t *testing.T) {
 	require.Contains(t, cmds, "INFO")
 }
 
-// An opinion that is not "down" is asked for again after 100, 200, 400, 800 ms,
-// then each second; never a second ask while one is on its way. Rule: E-1.
+// A peer that disagrees is queried again after 100, 200, 400 and 800 ms, then every second. At most one query is in
+// flight. Rule: E-1.
 func TestAskAgain(t *testing.T) {
 	w := quorumOf3(t)
 	w.loseMaster()
@@ -90,7 +89,7 @@ func TestAskAgain(t *testing.T) {
 	}
 }
 
-// Only (integer, bulk, integer) is an answer. Rule: B-322, B-332.
+// Only (integer, bulk, integer) is a valid reply. Rule: B-322, B-332.
 func TestOnlyCleanAnswersCount(t *testing.T) {
 	w := quorumOf3(t)
 	w.loseMaster()
@@ -113,7 +112,7 @@ func TestOnlyCleanAnswersCount(t *testing.T) {
 	require.True(t, p.saysDown(w.c))
 }
 
-// An opinion counts for five ask periods; -odown does not end anything.
+// An opinion expires after five query periods. -odown aborts nothing.
 //
 // Rule: B-320, B-323, B-324.
 func TestOpinionsExpire(t *testing.T) {
@@ -131,7 +130,7 @@ func TestOpinionsExpire(t *testing.T) {
 	require.Equal(t, stateWaitStart, m.failover.state)
 }
 
-// A peer that asks, and whose opinion is not "down" yet, is asked back at once.
+// A query from a peer that has not reported the master down prompts an immediate query in return.
 //
 // Rule: E-2.
 func TestAskBack(t *testing.T) {
@@ -145,11 +144,12 @@ func TestAskBack(t *testing.T) {
 	require.Equal(t, 1, asks(w.take(w.step(in))))
 	in.ID++
 	in.Client = "somebody"
-	require.Zero(t, asks(w.take(w.step(in))), "strangers are not asked")
+	require.Zero(t, asks(w.take(w.step(in))), "an unknown client is not queried in return")
 }
 
-// Rule: E-3: a peer whose link comes up gets our hello, and is asked if the
-// master is down.
+// A peer whose link comes up receives a hello and, if the master is down, a query.
+//
+// Rule: E-3.
 func TestANewLinkIsUsedAtOnce(t *testing.T) {
 	w := quorumOf3(t)
 	w.loseMaster()
@@ -163,8 +163,8 @@ func TestANewLinkIsUsedAtOnce(t *testing.T) {
 	require.Contains(t, cmds, "PUBLISH __sentinel__:hello 10.9.9.9,0,"+testID+",0,mm,10.0.0.1,6379,0")
 }
 
-// A peer that knows the master by another address is asked for that one: its
-// vote counts, its opinion does not. Rule: E-4, B-1203.
+// A peer that knows the master by another address is queried about that address. Its vote counts, but its opinion does
+// not. Rule: E-4, B-1203.
 func TestAskForTheAddressThatThePeerKnows(t *testing.T) {
 	w := quorumOf3(t)
 	w.c.masters[0].discoverySince = never
@@ -181,12 +181,11 @@ func TestAskForTheAddressThatThePeerKnows(t *testing.T) {
 	require.Equal(t, stateWaitStart, m.failover.state)
 	w.c.durableSeq = w.c.seq
 	w.reply(26379, "SENTINEL", answer(0, testID, 1))
-	require.Equal(t, stateSelectSlave, m.failover.state, "with its vote we lead")
+	require.Equal(t, stateSelectSlave, m.failover.state, "its vote completes the majority")
 }
 
-// A peer that was asked about the old address says nothing about the new one,
-// even if it was asked in the very moment of the switch. Its opinion of the new
-// one counts.
+// An opinion of the old address does not apply to the new one, even if the query has the same timestamp as the switch.
+// An opinion of the new address counts.
 //
 // Rule: S-4, B-322.
 func TestAnOpinionIsOfTheAddressAskedAbout(t *testing.T) {
@@ -213,8 +212,8 @@ func TestAnOpinionIsOfTheAddressAskedAbout(t *testing.T) {
 	require.True(t, p.saysDown(w.c))
 }
 
-// A leader promotes only while its own vote stands, and in an epoch above the
-// configuration that it holds. Rule: E-34, E-42, E-60.
+// A leader promotes only while its own vote is for itself, and in an epoch above its config epoch. Rule: E-34, E-42,
+// E-60.
 func TestLeadershipIsCheckedAgain(t *testing.T) {
 	lead := func() (*wires, *master) {
 		w := quorumOf3(t)
@@ -240,11 +239,11 @@ func TestLeadershipIsCheckedAgain(t *testing.T) {
 	for _, p := range m.peers {
 		p.voteReply.sentAt = w.now.Mono - time.Second
 	}
-	require.Equal(t, waits, w.c.mayPromote(m), "no vote is fresh: ask again first")
+	require.Equal(t, waits, w.c.mayPromote(m), "no vote is fresh: they must be requested again first")
 }
 
-// Who is behind in rank does not stand while it cannot hear a better placed
-// peer, nor before its slot after that; but no longer than a bind lasts.
+// A Sentinel starts no election while it cannot receive the requests of a better-ranked peer, nor before its slot
+// afterwards. The wait is bounded by the length of a lock.
 //
 // Rule: E-10, L-6.
 func TestStartWaitsForWhatIsNotHeard(t *testing.T) {

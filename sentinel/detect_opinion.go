@@ -8,30 +8,30 @@ import (
 
 // peerOpinion is what a peer has replied to IS-MASTER-DOWN-BY-ADDR, and the state of those queries.
 type peerOpinion struct {
-	opinionDown bool          // its last answer: it sees the master down
-	answeredAt  time.Duration // last answer; creation counts
-	hasAnswered bool          // answeredAt is the time of an answer
-	answered    bool          // it has answered since our SDOWN of the master
-	leader      quorum.RunID  // its vote as last answered, "" = none
+	opinionDown bool          // its last reply reported the master down
+	answeredAt  time.Duration // when its last reply arrived, or when the peer was added
+	hasAnswered bool          // answeredAt is the time of a reply
+	answered    bool          // its last reply was to a query sent during the master's current SDOWN
+	leader      quorum.RunID  // the candidate that it last reported voting for; "" = none
 	leaderEpoch quorum.Epoch
-	askedAt     time.Duration // when the last ask was sent; never
-	asks        int           // asks on their way
-	askStep     int           // how often an opinion was asked for in vain (E-1)
+	askedAt     time.Duration // when the last query was sent; never = the next one is due immediately
+	asks        int           // queries in flight
+	askStep     int           // consecutive replies that did not report the master down, for the backoff (E-1)
 	voteReply   voteReply
 }
 
-// voteReply is what a peer answered to the vote requests of our attempt.
+// voteReply is a peer's response to the vote requests of this Sentinel's current attempt.
 type voteReply struct {
 	kind          quorum.VoteReply
-	asked         time.Duration // first request unanswered so far; never = none out
-	sentAt        time.Duration // sending time of the request that the last answer was for
-	withheldSince time.Duration // never = not held
-	retryAt       time.Duration // when a held peer is asked again
+	asked         time.Duration // when the oldest request without a reply was sent; never = none
+	sentAt        time.Duration // when the request of the last reply was sent; a vote's freshness counts from then
+	withheldSince time.Duration // since when it is locked to another candidate; never = it is not
+	retryAt       time.Duration // when a withheld vote is requested again
 	retries       int
 	servers       serverQuery
 }
 
-// silence forgets what whoever answers at p's address has said of the master.
+// silence discards p's opinion and vote, because the server that gave them may not be p.
 //
 // Rule: E-6.
 func (p *peer) silence() {

@@ -16,11 +16,12 @@ type sdownState struct {
 
 // rebootState tracks a restarted master until it replies with PONG.
 type rebootState struct {
-	rebooted   bool // its run id changed and it has not said PONG since (B-313)
+	rebooted   bool // its run ID has changed, and it has not replied with PONG since (B-313)
 	rebootedAt time.Duration
 }
 
-// downTime is when i is subjectively down as things stand, farAway if it is well.
+// downTime returns when i becomes SDOWN unless new evidence arrives: the earliest deadline of all causes. A time that
+// has passed means that i is down. Any instance can time out; a master can also be down while it responds.
 //
 // Rule: B-311, B-413, D-10, G-52, G-54, CL-3.
 func (c *Core) downTime(i *instance) time.Duration {
@@ -32,7 +33,8 @@ func (c *Core) downTime(i *instance) time.Duration {
 	if i.kind != kindMaster {
 		return at
 	}
-	// A master that says that it is a replica is no master, however well it answers.
+	// A master that reports the replica role accepts no writes. The extra two INFO periods leave time to learn that a
+	// failover has demoted it.
 	if i.role == replication.Replica {
 		at = min(at, i.roleSince+m.downAfter+2*c.params.InfoPeriod+1)
 	}
@@ -45,8 +47,8 @@ func (c *Core) downTime(i *instance) time.Duration {
 	return min(at, m.refusedEnd(), m.syncDownTime(), m.unfitTime(), m.replacedSeedTime(), m.shutdownDownTime())
 }
 
-// downDue is when judgeDown may find i down at the earliest. A PING touches nobody,
-// so that one which is well is looked at again in case the next is not answered.
+// downDue returns when judgeDown must run next. Sending a PING does not schedule the instance, so a healthy one is
+// also checked once per down-after period, in case its next PING gets no reply.
 func (c *Core) downDue(i *instance) time.Duration {
 	if c.tilt || i.sdown {
 		return farAway
@@ -54,7 +56,8 @@ func (c *Core) downDue(i *instance) time.Duration {
 	return min(c.downTime(i), c.now.Mono+i.of.downAfter+1)
 }
 
-// judgeDown sets or clears SDOWN.
+// judgeDown sets or clears SDOWN, and starts what follows from a change. In TILT it changes nothing, because this
+// Sentinel's own stall may be the cause of a timeout.
 //
 // Rule: B-312, B-803.
 func (c *Core) judgeDown(i *instance) {
@@ -66,15 +69,14 @@ func (c *Core) judgeDown(i *instance) {
 		return
 	}
 	i.markDown(down)
-	c.touch(i.link) // how soon it is dialled again depends on it (G-52)
+	c.touch(i.link) // its reconnection delay depends on SDOWN (G-52)
 	if down {
 		i.sdownSince = c.now.Mono
 		c.event(event.SDown, i, "")
 		c.renewSilentLink(i)
 	} else {
 		i.killSent = false
-		// Back as a master, say, that it is no more: that is to be seen now, not in ten seconds
-		// (W-12).
+		// It may be a former master that has returned and accepts writes, so check its role now (W-12).
 		c.askAnew(i)
 		c.event(event.SDownEnd, i, "")
 	}
@@ -87,8 +89,8 @@ func (c *Core) judgeDown(i *instance) {
 	c.touch(&i.of.node)
 }
 
-// masterWentDown asks everybody at once: the peers for their opinion, the
-// replicas for fresh INFO.
+// masterWentDown prepares a failover when m becomes SDOWN. It makes queries due immediately: to the peers for their
+// opinions, and to the replicas for the fresh INFO that the selection needs.
 //
 // Rule: E-1, W-6, G-62.
 func (c *Core) masterWentDown(m *master) {

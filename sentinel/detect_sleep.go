@@ -7,16 +7,15 @@ import (
 	"gosentinel/sentinel/event"
 )
 
-// sleepMin is the least time asleep, or jump of the wall clock, that makes what
-// was heard before old: votes may be acted on for so long.
+// sleepMin is the shortest suspension, or jump of the wall clock, that ages earlier observations. It equals the time
+// for which a leader may act on a vote.
 //
 // Rule: E-34.
 const sleepMin = 500 * time.Millisecond
 
-// slept takes time that has passed while the machine was suspended: the
-// monotonic clock does not count it, so that all that was heard before would
-// count as fresh. It is a stall of the whole machine: a long one means TILT, and
-// after any the ping clocks restart, since connections may have ended unheard.
+// slept handles a suspension of the host that lasted d. The monotonic clock does not count that time, so earlier
+// observations would wrongly appear fresh. A long suspension starts TILT. The ping clocks restart in any case, because
+// connections may have closed unnoticed.
 //
 // Rule, E-34, I-16.
 func (c *Core) slept(d time.Duration) {
@@ -33,10 +32,9 @@ func (c *Core) slept(d time.Duration) {
 	c.touchAll()
 }
 
-// checkWallClock looks for a wall clock that jumped while monotonic time did
-// not. Where a machine stands still with all its clocks, that is the only trace
-// of it: so all that was heard before is asked again. That is all that may come
-// of a clock that is set: no TILT, and silence counts on.
+// checkWallClock detects a jump of the wall clock relative to monotonic time. If a virtual machine was paused with all
+// its clocks, that is the only sign of the pause, so earlier observations are aged. The clock may also just have been
+// set, so a jump neither starts TILT nor restarts the ping clocks.
 //
 // Rule: R-9, W-21, E-34.
 func (c *Core) checkWallClock(from Stamp, in Input) {
@@ -45,24 +43,25 @@ func (c *Core) checkWallClock(from Stamp, in Input) {
 	}
 	jump := time.Duration(c.now.Wall-from.Wall)*time.Millisecond - (c.now.Mono - from.Mono)
 	if _, isSuspension := in.(Slept); isSuspension {
-		return // it says how long that was
+		return // slept handles this input, which has the exact duration
 	}
 	if jump.Abs() > c.params.TiltTrigger {
 		c.logLine(event.LevelWarning, fmt.Sprintf("The system clock jumped by %d ms; timeouts use the monotonic clock and are not affected", jump.Milliseconds()))
 	}
-	// A clock that was set back while the machine slept hides how long that was.
+	// A backward jump counts too, because setting the clock back during a pause hides its length.
 	if jump.Abs() > sleepMin {
 		c.age(jump.Abs())
 	}
 }
 
-// age makes all that was heard older by d, and what was asked: opinions, votes,
-// INFO and hellos. Who is needed now is asked again at once.
+// age makes all observations and pending queries older by d: opinions, votes, INFO and hellos. This keeps a failover
+// from acting on evidence from before a pause. It repeats the queries that are needed now, and aborts an attempt that
+// would have expired during d.
 //
 // Rule: B-320, E-34, E-50, S-4.
 func (c *Core) age(d time.Duration) {
-	d = min(d, 365*24*time.Hour) // as old as it needs to be
-	for _, cn := range c.conns { // any order: each for itself
+	d = min(d, 365*24*time.Hour) // everything has expired after a year, and the cap prevents overflow
+	for _, cn := range c.conns { // map order does not matter, because connections are independent
 		cn.pending.age(d)
 	}
 	for _, m := range c.masters {

@@ -29,9 +29,8 @@ func leading(t *testing.T) (*rig, *master, *peer) {
 	return r, m, p
 }
 
-// While the machine was suspended the monotonic clock stood still: votes are
-// asked for again, and so are opinions and INFO; who owes a reply has the whole
-// down-after for it again. A long sleep is TILT, as any long stall.
+// The monotonic clock pauses while the host is suspended. Afterwards votes, opinions and INFO are requested again, and
+// a pending PING gets a full down-after period. A long suspension causes TILT, like any long stall.
 //
 // Rule, E-34, S-4.
 func TestSuspendedMachine(t *testing.T) {
@@ -56,11 +55,9 @@ func TestSuspendedMachine(t *testing.T) {
 	require.Equal(t, stateNone, m.failover.state, "its time is over")
 }
 
-// A wall clock that is set may mean that, whichever way: one that was set back
-// while the machine slept hides how long that was. What was heard is asked again,
-// and an attempt that would have expired is given up. But there is no TILT, and
-// silence counts on: a clock that is set again and again keeps nobody from being
-// found down.
+// A jump of the wall clock in either direction may indicate a pause. Queries are repeated, and an attempt that would
+// have expired is aborted. There is no TILT and the ping clocks keep running, so a clock that is set repeatedly does
+// not prevent failure detection.
 //
 // Rule: R-9, W-21.
 func TestWallClockIsSet(t *testing.T) {

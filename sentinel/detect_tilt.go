@@ -7,27 +7,25 @@ import (
 	"gosentinel/sentinel/event"
 )
 
-// stallMin is how much later than asked for a step must come to count as a
-// stall of our own. The ping clocks stand still for that long, since nobody
-// could answer somebody who was not listening; after one that means TILT they
-// restart. Well above scheduling noise, well below the shortest down-after
-// anybody uses. They do not restart after each stall: a Sentinel on a busy
-// machine, stalled more often than once per down-after, would never see
-// anybody down.
+// stallMin is how late a step must be to count as a stall of this process. It is well above scheduling noise and well
+// below any practical down-after period. The ping clocks pause during a stall, because no reply could be read. They
+// restart only after a stall that causes TILT: if every stall restarted them, a Sentinel on an overloaded host would
+// never detect a failure.
 const stallMin = 150 * time.Millisecond
 
 // tiltState tracks this process's own stalls, and the TILT mode that a long one starts.
 type tiltState struct {
-	lastTick  time.Duration
-	lateTick  time.Duration // no ping clock counts from before: a stall that meant TILT, or sleep; never
-	stalled   time.Duration // the sum of our own stalls, in which ping clocks stood still
-	stalledAt time.Duration // when the last of them ended
+	lastTick  time.Duration // the last Tick, or the end of the last stall
+	lateTick  time.Duration // the ping clocks restarted at this time, after TILT or a suspension; never = none
+	stalled   time.Duration // total length of all stalls, which the ping clocks exclude
+	stalledAt time.Duration // when the last stall ended
 	tilt      bool
-	tiltAt    time.Duration
-	tilts     int // that began since the start, or began anew
+	tiltAt    time.Duration // when TILT last began or restarted
+	tilts     int           // how often TILT has begun or restarted
 }
 
-// checkStall looks, before anything else in a step, how late the loop is.
+// checkStall measures how late the event loop is, and enters or leaves TILT. It runs first in every step, so that no
+// decision mistakes this process's stall for a server's timeout.
 //
 // Rule: B-801, R-9, R-18.
 func (c *Core) checkStall() {
@@ -40,7 +38,7 @@ func (c *Core) checkStall() {
 		c.enterTilt(fmt.Sprintf("the event loop was late by %d ms", late.Milliseconds()))
 	}
 	if late > stallMin {
-		// Else the same stall counts once more with each input until the next Tick.
+		// Otherwise every input until the next Tick would count the same stall again.
 		c.lastTick = c.now.Mono
 	}
 	if c.tilt && c.now.Mono-c.tiltAt >= c.params.TiltPeriod {
@@ -54,7 +52,7 @@ func (c *Core) checkStall() {
 	}
 }
 
-// enterTilt begins a TILT, or begins it anew.
+// enterTilt starts TILT, or restarts its period. In TILT the Sentinel monitors but does not act.
 //
 // Rule: B-801, R-9.
 func (c *Core) enterTilt(why string) {
@@ -67,8 +65,8 @@ func (c *Core) enterTilt(why string) {
 	c.logLine(event.LevelWarning, "TILT because "+why)
 }
 
-// touchAll makes every instance and master act in this step; only for changes
-// that concern all of them.
+// touchAll makes every instance and master act in this step. It is expensive, so use it only for changes that affect
+// all of them.
 func (c *Core) touchAll() {
 	for _, m := range c.masters {
 		m.eachInstance(func(i *instance) { c.touch(i) })

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A stall of ours is no silence of theirs: the ping clocks stand still.
+// The ping clocks pause during this Sentinel's own stall, so that it causes no timeout.
 //
 // Rule, W-20.
 func TestAStallIsNoSilence(t *testing.T) {
@@ -28,8 +28,7 @@ func TestAStallIsNoSilence(t *testing.T) {
 	require.False(t, m.sdown)
 }
 
-// A Sentinel that is stalled again and again, as on a machine with too much to
-// do, still finds who is down. Rule: R-18.
+// A Sentinel that stalls repeatedly, as on an overloaded host, still detects failures. Rule: R-18.
 func TestStallsDoNotBlind(t *testing.T) {
 	w := newWires(t, down(watched("mm", "10.0.0.1", 6379, 2), time.Second))
 	w.pass(tickEvery)
@@ -41,7 +40,7 @@ func TestStallsDoNotBlind(t *testing.T) {
 	require.True(t, m.sdown)
 }
 
-// INFO tells how many +tilt there were, also of a TILT that began anew.
+// INFO counts every +tilt, including one that restarts a TILT.
 //
 // Rule: B-801, K-3.
 func TestTiltsAreCounted(t *testing.T) {
@@ -53,8 +52,8 @@ func TestTiltsAreCounted(t *testing.T) {
 	}
 }
 
-// Votes that are counted when the election is over, after a TILT, elect nobody;
-// the next attempt may come soon. Rule: E-31, E-34, S-4.
+// Votes that are counted after a TILT, when the election has expired, elect no leader. The next attempt may start
+// soon. Rule: E-31, E-34, S-4.
 func TestVotesThatComeTooLate(t *testing.T) {
 	w := alone(t, 1)
 	m := w.c.masters[0]

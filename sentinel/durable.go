@@ -10,18 +10,17 @@ import (
 
 // durability tracks which changes of the state file have been written.
 type durability struct {
-	seq         Seq // of the last change of durable state
-	durableSeq  Seq // all writes up to here have returned well, or are carried on without
-	requiredSeq Seq // of the last change for which effects wait; see changeAdvisory
-	dirty       bool
-	saveError   string
-	slowDisk    bool // the last write failed or took long (E-14)
-	waiting     []waiting
+	seq         Seq       // the latest change of durable state
+	durableSeq  Seq       // changes up to this one are saved, or their write has failed and no effect waits for it
+	requiredSeq Seq       // the latest change for which effects wait; see changeAdvisory
+	dirty       bool      // this step has made a change, and must end with a Persist
+	saveError   string    // why the last write failed; "" = it succeeded
+	slowDisk    bool      // the last write failed or was slow, so peers get to start an election first (E-14)
+	waiting     []waiting // masters to schedule when a write completes
 }
 
-// Durable is the state to write now, and the Seq that it covers. Masters that
-// did not change since the last call are shared with it, immutable: the cost is
-// that of the changes. It may be called between any two steps.
+// Durable returns the state to write now, and the Seq that it covers. It may be called between any two steps. The
+// records of unchanged masters are shared between calls, so the caller must not modify them.
 //
 // Rule: B-1001, C-90.
 func (c *Core) Durable() (conf.State, Seq) {
@@ -59,9 +58,9 @@ func (c *Core) Durable() (conf.State, Seq) {
 // Rule: C-93, R-8.
 func (c *Core) RequiredSeq() Seq { return c.requiredSeq }
 
-// record is what the file holds of m: of the peers those that count. While its failover is announced and not
-// finished, the promoted replica already stands as the master, and the old
-// master in that replica's place.
+// record builds the saved form of m, with only the peers that count as voters. Once a promotion is announced, it saves
+// the promoted replica as the master and the old master as a replica. A Sentinel that crashes before the end of the
+// failover then restarts with the new configuration.
 //
 // Rule: B-1005, C-104, E-21.
 func (c *Core) record(m *master) *conf.Master {
@@ -96,14 +95,14 @@ func (c *Core) record(m *master) *conf.Master {
 	return f
 }
 
-// endpoint is an address as the file spells it.
+// endpoint returns an address as it is saved: with its host name only if announce-hostnames is on.
 //
 // Rule: C-103, R-10.
 func (c *Core) endpoint(a replication.Addr) conf.Endpoint {
 	return conf.Endpoint{Host: a.Shown(c.announceHostnames), Port: a.Port}
 }
 
-// change marks the durable state as changed by this step.
+// change marks the durable state as changed. Effects that are emitted afterwards wait until it is saved.
 func (c *Core) change() {
 	c.changeAdvisory()
 	c.requiredSeq = c.seq
@@ -121,7 +120,7 @@ func (c *Core) changeAdvisory() {
 	}
 }
 
-// changeMaster is change, for what the file holds of m.
+// changeMaster is change for the saved record of m.
 func (c *Core) changeMaster(m *master) {
 	m.saved = nil
 	c.change()

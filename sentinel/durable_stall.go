@@ -34,8 +34,8 @@ func (c *Core) diskDue() time.Duration {
 	return c.disk.Due(c.now.Mono, c.stalled, c.requiredSeq > c.durableSeq)
 }
 
-// diskProblem says why the state is not saved, or returns "". It includes advisory writes, because
-// the next vote would fail in the same way.
+// diskProblem returns why the state is not saved, or "". It includes advisory writes, because the next vote would fail
+// in the same way.
 func (c *Core) diskProblem() string {
 	if c.saveError == "" && c.disk.Stalled {
 		return "a write has stalled for more than a second"
@@ -43,10 +43,10 @@ func (c *Core) diskProblem() string {
 	return c.saveError
 }
 
-// checkDisk looks whether the write under way takes too long. A Sentinel with a
-// sick disk can neither vote nor lead, and what it says of itself may be old:
-// it stands for no election, lets its voters go, and to clients and peers it
-// looks as stuck as the original is then. What it hears it follows all the same.
+// checkDisk detects a write that is taking too long. A Sentinel that cannot save can neither vote nor lead, and the
+// state that it reports may be outdated. So it starts no election and stops renewing votes. If a required write hangs,
+// it also stops replying, as Redis Sentinel does, so that clients try another Sentinel. It still adopts the
+// configurations that peers announce.
 //
 // Rule: R-8, E-14, E-17.
 func (c *Core) checkDisk() {
@@ -62,7 +62,7 @@ func (c *Core) checkDisk() {
 	c.touchAll()
 }
 
-// warnNow writes a warning to the log, whatever is not on disk yet.
+// warnNow logs a warning without waiting for pending writes.
 func (c *Core) warnNow(text string) {
 	c.emitNow(Emit{event.Event{Payload: text, Level: event.LevelWarning, LogOnly: true}})
 }
@@ -71,7 +71,8 @@ func (c *Core) warnNow(text string) {
 var diagnostics = strings.Fields(`info role sentinel|ckquorum sentinel|clusters sentinel|explain sentinel|findings sentinel|info-cache
 	sentinel|master sentinel|masters sentinel|pending-scripts sentinel|replicas sentinel|sentinels sentinel|slaves`)
 
-// requestWithoutDisk handles a command while a change cannot be saved, which can last for days.
+// requestWithoutDisk handles a command while a change cannot be saved, which can last for days. Replies normally wait
+// for the write. Those to diagnostic commands are released immediately, so that an operator can find the cause.
 //
 // Rule: R-8.
 func (c *Core) requestWithoutDisk(in Request, h handler) {

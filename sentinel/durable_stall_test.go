@@ -10,7 +10,7 @@ import (
 	"gosentinel/sentinel/internal/disk"
 )
 
-// sickness gives the DiskSick among effects, in order.
+// sickness returns the DiskSick effects, in order.
 func sickness(es []Effect) (all []DiskSick) {
 	for _, e := range es {
 		if s, ok := e.Action.(DiskSick); ok {
@@ -20,8 +20,8 @@ func sickness(es []Effect) (all []DiskSick) {
 	return all
 }
 
-// A write that is under way for more than a second makes the disk sick, in time,
-// and well again when it returns, at once; two slow ones in a row do not.
+// A write counts as stalled after one second, and the stall ends as soon as it returns. Two consecutive slow writes
+// are not a stall.
 //
 // Rule: R-8.
 func TestWriteThatDoesNotReturn(t *testing.T) {
@@ -39,8 +39,8 @@ func TestWriteThatDoesNotReturn(t *testing.T) {
 	require.Empty(t, sickness(r.wait(time.Minute)), "nothing is written")
 }
 
-// A disk that fails under strict-durability settles nothing either, but it
-// answers, and so do we; its answer to the retry makes it well.
+// Under strict-durability, a failed write releases no effects, but the Sentinel keeps replying. A successful retry
+// ends that state.
 //
 // Rule: E-43, R-8.
 func TestStrictDiskThatFailsForLong(t *testing.T) {
@@ -54,7 +54,7 @@ func TestStrictDiskThatFailsForLong(t *testing.T) {
 	require.Equal(t, []DiskSick{{}}, sickness(r.step(Persisted{Seq: 1})))
 }
 
-// While we ourselves were stopped the write may have returned.
+// This process's own stall does not count against a write, which may have returned meanwhile.
 //
 // Rule: R-18.
 func TestStallIsNoSickDisk(t *testing.T) {
@@ -65,9 +65,8 @@ func TestStallIsNoSickDisk(t *testing.T) {
 	require.Empty(t, sickness(r.step(Persisted{Seq: 1, Took: 10 * time.Millisecond})))
 }
 
-// A connection that is renewed while the disk hangs does not keep its old socket
-// until the write returns; what was to leave on it before is given up, all else
-// stays in its order.
+// A connection that is replaced while a write hangs closes its old socket immediately. Its waiting commands are
+// dropped, and all other effects keep their order.
 //
 // Rule: E-40.
 func TestHangupDoesNotWaitForASickDisk(t *testing.T) {
@@ -98,10 +97,9 @@ func TestHangupDoesNotWaitForASickDisk(t *testing.T) {
 	require.Equal(t, [2]int{0, 2}, [2]int{held, now})
 }
 
-// An observer tells clients of a new master before its own write returns: the
-// address is durable at the peer that announces it. Its hellos and its replies
-// wait, as all that a leader tells of its own switch does. If that is superseded
-// while it is being written, clients are sent from where they are.
+// An observer announces a new master to clients before its own write returns, because the peer has already saved the
+// address. Its hellos and replies wait, as do a leader's announcements of its own switch. If that switch is superseded
+// while it is being written, the event starts from the address that clients know.
 //
 // Rule: E-40, S-6, B-432.
 func TestObserverDoesNotWaitForItsDisk(t *testing.T) {
@@ -135,10 +133,10 @@ func TestObserverDoesNotWaitForItsDisk(t *testing.T) {
 
 	switchOver()
 	out = told(r.step(request(1, "PUBLISH", helloChannel, helloOf(0, 20, "10.0.0.2,7000", 20))))
-	require.Contains(t, out, "# +switch-master mm 10.0.0.1 6379 10.0.0.2 7000", "nobody has heard of the switch before it")
+	require.Contains(t, out, "# +switch-master mm 10.0.0.1 6379 10.0.0.2 7000", "the previous switch was never announced")
 	r.step(Persisted{Seq: r.c.seq})
 
-	// A switch that promotes nobody is as secret, though it is shown with its event.
+	// A switch without a promotion also waits for its write, although its view is published with its event.
 	r.c.epoch++
 	m.configEpoch = r.c.epoch
 	r.c.changeMaster(m)

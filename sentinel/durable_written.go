@@ -15,9 +15,8 @@ func (c *Core) StrictDurability() bool {
 	return c.general.StrictDurability || slices.ContainsFunc(c.masters, (*master).wantsSync)
 }
 
-// persisted takes the outcome of a write. One that failed releases what waited
-// for it all the same, unless strict-durability is on; the shell retries until
-// it is written.
+// persisted handles the result of a write, and releases what waited for it. It does so even if the write failed, so
+// that a read-only file does not prevent failovers, unless strict durability is on. The daemon retries a failed write.
 //
 // Rule: R-8, E-43.
 func (c *Core) persisted(in Persisted) {
@@ -44,9 +43,10 @@ func (c *Core) persisted(in Persisted) {
 			stillWaiting = append(stillWaiting, w)
 			continue
 		}
-		// Its candidate has asked each renew meanwhile, unheard behind this answer (L-6).
+		// The candidate's renewals were queued behind the reply that waited for this write. Count the lock as recently
+		// renewed, so that it does not expire because of this Sentinel's own disk (L-6).
 		w.m.ballot.Written(c.now.Mono-w.m.timing(c).Renew(), w.epoch)
-		c.touch(&w.m.instance) // whether its master may be handing over depends on that (G-31)
+		c.touch(&w.m.instance) // its INFO period depends on the ballot (G-31)
 		c.touch(&w.m.node)
 	}
 	clear(c.waiting[len(stillWaiting):])
@@ -54,7 +54,7 @@ func (c *Core) persisted(in Persisted) {
 	c.openVoteReplyGates()
 }
 
-// awaitWrite has m looked at again when what just changed is on disk.
+// awaitWrite schedules m for when the latest change has been saved.
 func (c *Core) awaitWrite(m *master) {
 	c.waiting = append(c.waiting, waiting{c.seq, m, m.ballot.Epoch})
 }

@@ -10,8 +10,8 @@ import (
 	"gosentinel/sentinel/internal/disk"
 )
 
-// A start that cannot write its file may have lost votes: it listens for 5 s,
-// then votes only above what it heard of. Rule: E-45, S-2.
+// A Sentinel that cannot write its file at startup may have lost votes. It abstains for 5 s, and then votes only above
+// the epochs that it has seen. Rule: E-45, S-2.
 func TestStartWithoutAWritableFile(t *testing.T) {
 	r := newRig(t, watched("mm", "10.0.0.1", 6379, 2))
 	r.step(Persisted{Reason: "Read-only file system"})
@@ -35,8 +35,8 @@ func TestALaterFailureDoesNotSilence(t *testing.T) {
 	require.Contains(t, r.line("sentinel", "is-master-down-by-addr", "10.0.0.1", "6379", "3", peerID(0)), peerID(0))
 }
 
-// Nor does it stand itself while it listens, by hand neither: its former life may
-// have voted for another. Rule: E-45, S-2.
+// While it abstains, it starts no election, not even a manual one, because the previous process may have voted for
+// another candidate. Rule: E-45, S-2.
 func TestStartWithoutAWritableFileStandsForNoElection(t *testing.T) {
 	boot := around(watched("mm", "10.0.0.1", 6379, 1), 1, 2)
 	boot.Masters[0].DownAfter = time.Second

@@ -11,18 +11,17 @@ import (
 	"gosentinel/sentinel/internal/scripts"
 )
 
-// maxPayload is how many bytes of an event's payload are told: the original's
-// buffer of 1024 with its closing NUL.
+// maxPayload bounds an event's payload in bytes. It matches Redis Sentinel's buffer of 1024, less the final NUL.
 const maxPayload = 1023
 
-// event tells an event about i: its description, then extra.
+// event publishes an event about i. The payload is the description of i, followed by extra.
 //
 // Rule: B-901, B-903.
 func (c *Core) event(t event.Type, i *instance, extra string) {
 	c.say(t, c.about(i, extra), i.of)
 }
 
-// about is what an event about i tells.
+// about builds the payload and the structured fields of an event about i.
 func (c *Core) about(i *instance, extra string) event.Event {
 	at := c.text(i.addr)
 	e := event.Event{Payload: i.describe(c) + extra, Master: i.of.name, Kind: i.kind.String(), Instance: replication.Join(at.host, at.port)}
@@ -32,12 +31,12 @@ func (c *Core) about(i *instance, extra string) event.Event {
 	return e
 }
 
-// sayEpoch tells of a new current epoch.
+// sayEpoch publishes an event whose payload is an epoch.
 func (c *Core) sayEpoch(t event.Type, epoch quorum.Epoch, m *master) {
 	c.say(t, event.Event{Payload: strconv.FormatUint(uint64(epoch), 10), Epoch: uint64(epoch)}, m)
 }
 
-// sayVote tells of a vote of ours.
+// sayVote publishes this Sentinel's vote.
 func (c *Core) sayVote(m *master, candidate quorum.RunID, epoch quorum.Epoch) {
 	c.say(event.VoteForLeader, event.Event{
 		Payload: string(candidate) + " " + strconv.FormatUint(uint64(epoch), 10),
@@ -45,7 +44,7 @@ func (c *Core) sayVote(m *master, candidate quorum.RunID, epoch quorum.Epoch) {
 	}, m)
 }
 
-// sayAddress tells clients where the master is from now on.
+// sayAddress publishes an event with the old and the new address of m.
 func (c *Core) sayAddress(t event.Type, m *master, from, to endpointText) {
 	c.say(t, event.Event{
 		Payload: fmt.Sprintf("%s %s %d %s %d", m.name, from.host, from.port, to.host, to.port),
@@ -53,8 +52,8 @@ func (c *Core) sayAddress(t event.Type, m *master, from, to endpointText) {
 	}, m)
 }
 
-// say tells an event, of which e has the payload and what that says; m, if not
-// nil, is the master it is tied to, whose notification script hears of warnings.
+// say publishes an event of type t with the payload and fields of e. If m is not nil, the event also goes into its
+// outage report and, if it is a warning, to its notification script.
 //
 // Rule: B-901, B-920, E-40.
 func (c *Core) say(t event.Type, e event.Event, m *master) {
@@ -88,18 +87,20 @@ func (c *Core) logCoded(level event.Level, e event.Event, text string) {
 	c.reportLoss(&e)
 }
 
-// publishView tells the View the address that clients are given for m.
+// publishView updates the address that clients are given for m. The update waits for pending writes, so that no client
+// learns an address that a crash would undo.
 //
 // Rule: B-402, R-15.
 func (c *Core) publishView(m *master) {
 	c.emit(c.shown(m))
 	if m.view.seq <= c.durableSeq {
-		m.view.from = endpointText{} // that switch is no secret any more
+		m.view.from = endpointText{} // the previous switch is durable, so clients have seen it
 	}
 	m.view.seq = c.requiredSeq
 }
 
-// publishHeardView is publishView, for an address that a peer announces: it is durable there.
+// publishHeardView is publishView for an address that a peer announces. It does not wait for this Sentinel's write,
+// because the peer has already saved the address.
 //
 // Rule: E-40.
 func (c *Core) publishHeardView(m *master) {
@@ -107,19 +108,20 @@ func (c *Core) publishHeardView(m *master) {
 	m.view = clientView{}
 }
 
+// shown returns the effect that gives clients the current address of m.
 func (c *Core) shown(m *master) Show {
 	addr := m.current()
 	return Show{Master: m.name, Host: addr.Shown(c.announceHostnames), Port: addr.Port}
 }
 
-// clientView is what clients are told of the address of a master.
+// clientView tracks which address of a master clients have been given while a switch is being saved.
 type clientView struct {
 	seq  Seq          // the write that the last Show waits for
 	from endpointText // the address before a switch that waits for that write; "" = none
 }
 
-// toldLast is the address that clients were told last: not the one of a switch
-// of our own that is still being written.
+// toldLast returns the last address that clients were given. While a switch by this Sentinel is still being saved,
+// that is the address before the switch, and isSwitchPending is true.
 func (c *Core) toldLast(m *master) (last endpointText, isSwitchPending bool) {
 	if m.view.seq > c.durableSeq && m.view.from.host != "" {
 		return m.view.from, true
@@ -127,7 +129,7 @@ func (c *Core) toldLast(m *master) (last endpointText, isSwitchPending bool) {
 	return c.text(m.addr), false
 }
 
-// runReconfigScript tells m's client-reconfig script of a new address.
+// runReconfigScript queues m's client-reconfig-script, if it has one, with Redis Sentinel's arguments.
 //
 // Rule: B-921.
 func (c *Core) runReconfigScript(m *master, role string, from, to endpointText) {
@@ -139,9 +141,8 @@ func (c *Core) runReconfigScript(m *master, role string, from, to endpointText) 
 
 func equalFold(a, b string) bool { return strings.EqualFold(a, b) }
 
-// saySwitchHeard is recordAndSaySwitch, for an address that a peer announces, which is
-// durable there. A switch of ours that has not been written yet is told no
-// more: to clients it has not happened.
+// saySwitchHeard publishes +switch-master for an address that a peer announces, and has therefore saved. The event
+// starts from the address that clients know, because they never saw an unsaved switch by this Sentinel.
 //
 // Rule: B-730, E-40.
 func (c *Core) saySwitchHeard(m *master, to endpointText) {
@@ -149,12 +150,12 @@ func (c *Core) saySwitchHeard(m *master, to endpointText) {
 	c.sayAddress(event.SwitchMasterHeard, m, from, to)
 }
 
-// recordAndSaySwitch tells that clients have to go elsewhere.
+// recordAndSaySwitch publishes +switch-master once the switch is saved, and records the address that clients know
+// until then.
 //
 // Rule: B-730.
 func (c *Core) recordAndSaySwitch(m *master, from, to endpointText) {
-	// Until the write is done clients know the address before, and not that of a switch they never
-	// saw.
+	// If an earlier switch is still unsaved too, clients know the address before that one.
 	m.view.from, _ = c.toldLast(m)
 	m.view.seq = c.requiredSeq
 	c.sayAddress(event.SwitchMaster, m, from, to)

@@ -35,7 +35,8 @@ type staleClients struct {
 	sentOn  LinkID        // the connection that carried CLIENT KILL; 0 = not sent
 }
 
-// expectStaleClients notes that a Sentinel has announced r as the master until now.
+// expectStaleClients schedules a disconnection of r's clients, because a Sentinel has announced r as the master until
+// now.
 func (c *Core) expectStaleClients(r *replica) {
 	if r.of.shard != nil {
 		return // cluster nodes redirect their clients
@@ -65,7 +66,8 @@ func (c *Core) notePeerSwitch(p *peer, next configuration) {
 	}
 }
 
-// clientsDisconnected notes that the server of i lost all its clients at the given time.
+// clientsDisconnected records that the server of i lost all its clients at the given time. That cancels a pending
+// disconnection, unless a client that was given the old address may have connected afterwards.
 func (i *instance) clientsDisconnected(at time.Duration) {
 	r := i.replica
 	if r != nil && at >= r.stale.since+clientConnectTime {
@@ -129,6 +131,7 @@ func (c *Core) considerStrandedWriters(m *master, r *replica) {
 	}
 }
 
+// disconnectClients sends CLIENT KILL to r. reason completes the log line.
 func (c *Core) disconnectClients(r *replica, reason string) {
 	m, cn := r.of, &r.link.cmd
 	c.logLine(event.LevelNotice, "Disconnecting the clients of "+r.name+", a former master of '"+m.name+"', "+reason)

@@ -12,7 +12,8 @@ import (
 //
 // Rule: M-45.
 
-// isImporting also holds after the maintenance has expired.
+// isImporting reports whether m replicates from outside its group after having been put in maintenance. It still holds
+// after the maintenance has expired, because an import can take longer.
 func (c *Core) isImporting(m *master) bool {
 	if m.options.Maintenance.Stamp == 0 || m.ofCluster() {
 		return false

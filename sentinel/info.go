@@ -23,21 +23,23 @@ func (p *infoPoll) request() { p.isRequested = true }
 // stopWaiting allows another INFO, because the pending reply is lost or will be outdated.
 func (p *infoPoll) stopWaiting() { p.isAwaited = false }
 
-// askAfterCommand queries the effect of a command that has just been sent. A pending INFO precedes that command.
+// askAfterCommand requests INFO to learn the effect of a command that has just been sent. A pending INFO does not
+// delay it, because that one precedes the command.
 func (c *Core) askAfterCommand(i *instance) {
 	i.infoPoll.stopWaiting()
 	c.askAnew(i)
 }
 
-// inheritedInfoReply takes the reply to a query from before a switch. The instance's own query stays pending.
+// inheritedInfoReply handles the reply to an INFO that was sent before a switch, on a link that i has taken over. That
+// is not the reply to i's own query, which therefore stays pending.
 func (c *Core) inheritedInfoReply(i *instance, v resp.Value, sentAt time.Duration) {
 	isAwaited := i.infoPoll.isAwaited
 	c.infoReply(i, v, sentAt)
 	i.infoPoll.isAwaited = isAwaited
 }
 
-// askInfo sends INFO to a master or replica when it is due, or when the
-// periodic one is due by until; never a second one while one is unanswered.
+// askInfo sends INFO to a master or replica if it is due. It sends the regular poll early if that is due by until, so
+// that it shares a packet with a PING. At most one INFO is in flight, so a slow server gets no backlog.
 //
 // Rule: B-501, B-503.
 func (c *Core) askInfo(i *instance, until time.Duration) {
@@ -65,6 +67,7 @@ func (c *Core) askInfo(i *instance, until time.Duration) {
 	}
 }
 
+// infoDue returns when the next INFO is due, or farAway if none can be sent.
 func (c *Core) infoDue(i *instance) time.Duration {
 	if i.kind == kindPeer || i.infoPoll.isAwaited || i.link.cmd.state == connClosed {
 		return farAway
@@ -73,15 +76,15 @@ func (c *Core) infoDue(i *instance) time.Duration {
 		return max(c.now.Mono, i.infoNext)
 	}
 	due := i.infoAsked + c.infoPeriod(i)
-	// A master may be looked at more often for a time only (G-31): at its end nobody wakes it.
+	// Regular polls are aligned with those of other links, to save wakeups. A master's short period can expire without
+	// any input (G-31), so its deadline is never later than the regular one either.
 	if usual := c.params.InfoPeriod; due == i.infoAsked+usual || i.kind == kindMaster {
 		due = min(due, c.turn(i.link, i.infoAsked+usual-min(i.infoEarly, usual), usual))
 	}
 	return max(due, i.infoNext)
 }
 
-// infoPeriod is how often i is asked for INFO as things stand: each second at
-// least while nothing is known of it, or nothing new because it refuses.
+// infoPeriod returns the current interval between INFO queries to i: the shortest that any reason requires.
 //
 // Rule: B-502, B-503, E-50, E-52, E-56, W-3, W-4, W-12.
 func (c *Core) infoPeriod(i *instance) time.Duration {
@@ -98,7 +101,7 @@ func (c *Core) infoPeriod(i *instance) time.Duration {
 		period = min(period, relinkPoll)
 	}
 	if i.replica != nil && i.replica.isWitnessedSeed() {
-		period = min(period, fastInfo) // clients write to the source until a cut-over is seen
+		period = min(period, fastInfo) // clients write to the old source until INFO shows the cut-over
 	}
 	if i.awaitsRewriteToJoin() {
 		return min(period, joinPoll)
@@ -164,11 +167,12 @@ func (c *Core) replicaInfoPeriod(r *replica) time.Duration {
 }
 
 const (
-	fastInfo   = time.Second            // B-502
-	selectPoll = 100 * time.Millisecond // E-50
+	fastInfo   = time.Second            // the period while a decision may depend on the next reply (B-502)
+	selectPoll = 100 * time.Millisecond // the period while a failover selects a replica (E-50)
 )
 
-// infoReply takes the answer to an INFO asked for at sentAt.
+// infoReply handles the reply to an INFO that was sent at sentAt. It first records what the server reports, and then,
+// except in TILT, runs the decisions that depend on it.
 //
 // Rule: B-501, B-503, behaviour.md 5.2.
 func (c *Core) infoReply(i *instance, v resp.Value, sentAt time.Duration) {
@@ -177,8 +181,8 @@ func (c *Core) infoReply(i *instance, v resp.Value, sentAt time.Duration) {
 	c.heardInfo(i)
 	i.infoError = v.Kind != resp.Bulk && v.Kind != resp.Verbatim
 	if i.infoError {
-		// The usual period is ten seconds, and a promise made for this instance may be
-		// waiting (field reports: a BUSY old master took writes for six).
+		// Retry in a second, not after the regular period. A former master that replies BUSY accepts writes as soon as
+		// its script ends, and is demoted only after a successful INFO.
 		i.infoNext = c.now.Mono + time.Second
 		c.touch(&i.of.node) // an error ends the wait for a promotion
 		return
@@ -195,16 +199,16 @@ func (c *Core) infoReply(i *instance, v resp.Value, sentAt time.Duration) {
 	c.touch(&i.of.node)
 	if i.replica == nil {
 		for _, r := range i.of.replicas {
-			c.touch(&r.instance) // how often it is asked depends on whether the master lists it
+			c.touch(&r.instance) // its INFO period depends on whether the master lists it
 		}
 	} else {
 		c.considerStalledLink(i.of, i.replica)
 	}
-	// What is known may be told in TILT, but nothing follows from it (B-803).
+	// In TILT the Sentinel keeps observing, but does not act, because its timing is unreliable (B-803).
 	if c.tilt {
 		return
 	}
-	// Before any replica is pointed to a master that may have restarted with less data.
+	// Compare the data first, so that no replica is pointed to a master that has restarted with less.
 	if i.of.copies.history.Pending > 0 {
 		c.reviewCopies(i.of)
 	}
@@ -219,8 +223,9 @@ func (c *Core) infoReply(i *instance, v resp.Value, sentAt time.Duration) {
 	} else {
 		c.considerHandover(i.of, sentAt)
 		c.considerSeed(i.of)
-		// Else they would be looked at with their own next INFO only (B-524).
-		for _, r := range i.of.replicas { // the master may have become sane
+		// This reply may be the confirmation that stray replicas wait for. Without this loop, each would wait for its
+		// own next INFO (B-524).
+		for _, r := range i.of.replicas {
 			if r.stray() {
 				c.considerRole(i.of, r)
 			}
@@ -228,12 +233,11 @@ func (c *Core) infoReply(i *instance, v resp.Value, sentAt time.Duration) {
 	}
 }
 
-// maxInfoText is how much of an INFO text is kept for INFO-CACHE, in bytes: that
-// of a Redis server with hundreds of replicas.
+// maxInfoText bounds the bytes of an INFO reply that are kept for SENTINEL INFO-CACHE. It is enough for a Redis server
+// with hundreds of replicas.
 const maxInfoText = 64 << 10
 
-// askAnew asks i for INFO at once, whatever it answered before: it is well
-// again.
+// askAnew makes INFO due immediately, and cancels the delay that follows an error reply.
 //
 // Rule: B-503, W-12.
 func (c *Core) askAnew(i *instance) {
@@ -244,9 +248,8 @@ func (c *Core) askAnew(i *instance) {
 	c.touch(i)
 }
 
-// readInfo parses an INFO text, and keeps it up to its last whole line below the
-// bound. What only replicas report is kept as last reported when the instance
-// says that it is a master.
+// readInfo parses an INFO reply and stores its text, truncated to whole lines within maxInfoText. A master does not
+// report the fields of a replica, so they keep their last values, as in Redis Sentinel.
 //
 // Rule: K-2.13, S2.7.
 func (i *instance) readInfo(text string) {
@@ -254,7 +257,7 @@ func (i *instance) readInfo(text string) {
 	i.info.Read(text)
 	// Its supervisor is about to start the rewrite, if it has not yet.
 	i.info.RewritingAOF = i.info.RewritingAOF || membership.Preparing(&i.info)
-	// What equals the kept part of a longer text is another text.
+	// A later reply that equals the truncated text is a different reply, and must be parsed.
 	if i.infoAnew = len(text) > maxInfoText; i.infoAnew {
 		text = strings.Clone(text[:strings.LastIndexByte(text[:maxInfoText], '\n')+1])
 	}
@@ -270,17 +273,18 @@ func (i *instance) readInfo(text string) {
 	i.info.Offset, i.info.Announced = old.Offset, old.Announced
 }
 
-// learn takes over what INFO says, whatever it means for a failover.
+// learn updates the state of i from the INFO that has just been parsed: its run ID, role, replicas and data history.
+// It also runs in TILT, because it records facts and reconfigures no server.
 //
 // Rule: behaviour.md 5.2, B-313, B-520, W-19.
 func (c *Core) learn(i *instance) {
 	in, m := &i.info, i.of
 	if in.RunID != "" && in.RunID != i.runID {
-		// The first id that it tells is no reboot.
+		// Only a change of the run ID is a restart. The first one is not.
 		if i.runID != "" {
 			c.event(event.Reboot, i, "")
 			if m.shard != nil {
-				m.shard.of.tending.calmSince = never // it may have been too short to be seen
+				m.shard.of.tending.calmSince = never // the cluster was unstable, even if no poll showed an outage
 			}
 			if i.kind == kindMaster {
 				// Its data may be gone, and replicas would copy the emptiness (redis #2087).
@@ -297,14 +301,14 @@ func (c *Core) learn(i *instance) {
 		if in.Role == replication.Master {
 			m.clearForgotten()
 		}
-		// The list may have named by IP what is known here by a name.
+		// The master lists replicas by IP, so it may have added one that is already known by host name.
 		c.mergeReplicas(m)
 	}
 	if in.Role != i.role {
 		c.roleChanged(i, in.Role)
 		if m.shard != nil {
 			c.nodeChanged(i, in.Role)
-			m.shard.of.tending.calmSince = never // as above
+			m.shard.of.tending.calmSince = never // a role change also shows that the cluster was unstable
 		}
 	}
 	if m.shard != nil && in.Role == replication.Master {
@@ -329,8 +333,8 @@ func (c *Core) learn(i *instance) {
 	c.tellNode(i)
 }
 
-// hearKind tells of what has no role, and is no Redis server that anybody could
-// fail over: the port of another Sentinel, say.
+// hearKind logs a problem if i reports no role, and its end when it reports one again. Such a server cannot be failed
+// over. A typical cause is that the configured port is that of another Sentinel.
 //
 // Rule: B-931.
 func (c *Core) hearKind(i *instance) {
@@ -342,18 +346,18 @@ func (c *Core) hearKind(i *instance) {
 	c.complain(i.link, problems.NotRedis, "", "reports no role in INFO (%s), so it is not a Redis server that can be monitored. Check the address", mode)
 }
 
-// roleChanged stores a new reported role; what tells none counts as no master,
-// nor as a replica.
+// roleChanged records a new reported role. It publishes +role-change if that is the expected role, and otherwise
+// -role-change. A server that reports no role counts as neither a master nor a replica.
 //
 // Rule: B-520.
 func (c *Core) roleChanged(i *instance, role replication.Role) {
 	i.role, i.roleSince = role, c.now.Mono
 	if role == replication.Replica {
 		i.confSince = c.now.Mono
-		// Whom does it follow, and what does that one say of itself (G-31)?
+		// The master may have handed over to one of its replicas. Query them all to find out which (G-31).
 		if i.kind == kindMaster {
 			if !i.sdown {
-				i.of.election.outageOver() // it was well: this has another cause than attempts before
+				i.of.election.outageOver() // it was healthy, so the pause after earlier failed attempts does not apply
 			}
 			for _, r := range i.of.replicas {
 				c.askAnew(&r.instance)
@@ -370,7 +374,7 @@ func (c *Core) roleChanged(i *instance, role replication.Role) {
 	c.event(change, i, " new reported role is "+shownRole(role))
 }
 
-// shownRole is how a reported role is told.
+// shownRole returns a role as events and replies show it. Like Redis Sentinel, it shows a missing role as "slave".
 //
 // Rule: B-520.
 func shownRole(role replication.Role) string {
@@ -383,11 +387,11 @@ func shownRole(role replication.Role) string {
 // maxReplicas bounds the replicas remembered for one master.
 const maxReplicas = 4096
 
-// learnReplica makes a replica known that the master lists.
+// learnReplica starts to monitor a replica that the master lists in INFO, unless it is already known.
 //
 // Rule: B-102, B-511.
 func (c *Core) learnReplica(m *master, listed replication.Reported) {
-	// By the text first: the same lines come with every INFO, and resolving each is dear (W-34).
+	// Compare the text first, because every INFO repeats the list and resolving each address is expensive (W-34).
 	if len(m.replicas) >= maxReplicas || m.lists(listed) || listed.Host == membership.HiddenHost {
 		return
 	}
@@ -407,7 +411,7 @@ func (c *Core) learnReplica(m *master, listed replication.Reported) {
 	c.event(event.Slave, &r.instance, "")
 }
 
-// lists reports whether a replica of m has the address that is spelled so.
+// lists reports whether a known replica of m has exactly this host text and port.
 func (m *master) lists(listed replication.Reported) bool {
 	for _, r := range m.replicas {
 		if r.addr.Port == listed.Port && r.addr.Host == listed.Host {

@@ -10,27 +10,27 @@ import (
 type infoState struct {
 	info       replication.Info
 	infoText   string
-	infoAnew   bool          // the next text is read even if it is the same: this was cut, or not all that it said is kept
-	infoAt     time.Duration // last INFO reply; never = none
+	infoAnew   bool          // parse the next reply even if it equals infoText, which is truncated or no longer matches info
+	infoAt     time.Duration // when the last successful reply arrived; never = none
 	infoPoll   infoPoll
-	infoNext   time.Duration // no INFO before, after an error
-	infoError  bool          // the last INFO was answered by an error
-	infoAsked  time.Duration // when the last INFO was asked for
-	infoEarly  time.Duration // by how much the next comes before its period
-	infoSentAt time.Duration // when the last INFO that was answered was requested
-	role       replication.Role
+	infoNext   time.Duration    // earliest time of the next query, after an error reply
+	infoError  bool             // the last reply was an error
+	infoAsked  time.Duration    // when the last query was sent
+	infoEarly  time.Duration    // how much earlier than its period the next query is sent; see staggerInfo
+	infoSentAt time.Duration    // when the query of the last successful reply was sent
+	role       replication.Role // as last reported; the expected role before the first reply
 	roleSince  time.Duration
 	confSince  time.Duration // when the reported master last changed
-	confMoved  bool          // … as the INFO just read says
+	confMoved  bool          // the reply just parsed names another master, and confSince is not updated yet
 }
 
 // demotionState tracks the SLAVEOF that returns a stray server to the master.
 type demotionState struct {
-	demotedAt time.Duration // when SLAVEOF was last sent to a stray master; never
-	demoting  bool          // +convert-to-slave is told once it is a replica (E-57)
+	demotedAt time.Duration // when SLAVEOF was last sent to it outside a failover's slots; never = none
+	demoting  bool          // +convert-to-slave is pending until it reports the replica role (E-57)
 }
 
-// unreported is what is assumed of an instance before its first INFO.
+// unreported returns the Redis defaults, which are assumed for a server before its first INFO.
 func unreported() replication.Info {
 	return replication.Info{Priority: 100, Announced: true}
 }
@@ -39,7 +39,7 @@ func unreported() replication.Info {
 func (m *master) resetInfo(now time.Duration, promoted *replication.Info) {
 	m.runID, m.infoText = "", ""
 	m.info, m.infoAt, m.infoAsked, m.infoNext = unreported(), never, never, never
-	// Its next failover or restart may come before its next INFO (E-55).
+	// Keep the replication IDs. The new master may fail before its next INFO, and they identify its data (E-55).
 	m.info.ReplID, m.info.ReplID2 = promoted.ReplID, promoted.ReplID2
 	m.infoPoll.stopWaiting()
 	m.role, m.roleSince, m.confSince = replication.Master, now, now

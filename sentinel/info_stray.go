@@ -12,7 +12,7 @@ import (
 // role or replicates from another server. SLAVEOF erases its data, so each step first rules out that this Sentinel
 // is the one with the outdated configuration.
 
-// looksSane reports whether m is a master that replicas may be pointed to.
+// looksSane reports whether m is a healthy master whose data replicas may safely copy.
 //
 // Rule: B-522.
 func (c *Core) looksSane(m *master) bool {
@@ -23,9 +23,8 @@ func (c *Core) looksSane(m *master) bool {
 	return isWorkingMaster && !mayLackData && hasRecentInfo
 }
 
-// stray reports whether r says that it is a master, or follows something else
-// than the master that we watch. One that this serves follows it, by whatever
-// name.
+// stray reports whether r claims the master role, or replicates from a server other than its master. A replica that
+// the master lists may know it by another address, and is not stray unless that address is a dead IP.
 //
 // Rule: R-24.
 func (r *replica) stray() bool {
@@ -38,18 +37,19 @@ func (r *replica) stray() bool {
 	return !r.followsAddr(r.of.addr) && (!r.of.serves(r) || r.followsDeadIP())
 }
 
-// unlinked reports whether r says that its link to its master is not up; right
-// after a change of master that has lasted for 0 s.
+// unlinked reports whether r reports that its replication link is down. The downtime alone does not show that, because
+// it is 0 s immediately after a change of master.
 //
 // Rule: B-502.
 func (r *replica) unlinked() bool {
 	return r.info.LinkDown != 0 || r.info.Role == replication.Replica && !r.info.LinkUp
 }
 
-// followsAddr reports whether r follows a.
+// followsAddr reports whether r last reported a as its master.
 func (r *replica) followsAddr(a replication.Addr) bool { return r.reportsToFollow(a) }
 
-// reportsToFollow reports whether i last reported to follow a.
+// reportsToFollow reports whether the master in i's last INFO is a: by IP, by host name, or by an IP at which a peer
+// reaches that server.
 func (i *instance) reportsToFollow(a replication.Addr) bool {
 	in := &i.info
 	if in.MasterPort != a.Port {
@@ -58,12 +58,11 @@ func (i *instance) reportsToFollow(a replication.Addr) bool {
 	return a.HasIP(in.MasterHost) || equalFold(in.MasterHost, a.Host) || i.of.peerReachesAt(a, in.MasterHost)
 }
 
-// considerRole turns a stray replica back to the master: one that claims to be
-// a master, or one that follows another.
+// considerRole points r back to m if it is stray and that is safe. It also announces the end of a demotion.
 //
 // Rule: behaviour.md 5.3, B-523, B-524, W-12, W-14, E-53, E-57, G-64.
 func (c *Core) considerRole(m *master, r *replica) {
-	// Told whatever else holds: the order has been given and obeyed.
+	// The demotion has already happened, so the checks below do not apply to its event.
 	if r.role == replication.Replica && r.demoting {
 		r.demoting = false
 		c.event(event.ConvertToSlave, &r.instance, "")
@@ -154,14 +153,13 @@ func (c *Core) repointStrayReplica(m *master, r *replica) {
 	c.event(event.FixSlaveConfig, &r.instance, "")
 }
 
-// demoteAgain is the least time between two SLAVEOF to one stray replica.
+// demoteAgain is the minimum interval between two SLAVEOF commands to one stray replica.
 const demoteAgain = time.Second
 
-// convertsAtOnce reports whether a replica that claims to be a master is an
-// old master that has come back, or a replica tried in vain: never announced
-// by anybody as the master of a newer configuration. Where we gave a vote whose
-// outcome we do not know, whether we still know for whom or not, it may be the
-// master whose announcement is on its way.
+// convertsAtOnce reports whether r, which reports the master role, may be demoted without the usual wait. That holds
+// for a former master that has returned and for a replica whose promotion failed: no newer configuration names them,
+// and clients lose what they write to them. A majority must confirm the current configuration, and this Sentinel must
+// have no vote with an unknown outcome, because that election may have promoted r.
 //
 // Rule: W-12, E-44, E-53, E-57.
 func (c *Core) convertsAtOnce(m *master, r *replica) bool {
@@ -171,7 +169,8 @@ func (c *Core) convertsAtOnce(m *master, r *replica) bool {
 	return (!r.followed || r.unconfirmedPromotion) && c.mayDemote(&r.instance)
 }
 
-// convertTime is when a replica that claims to be a master may be converted.
+// convertTime returns when r, which reports the master role, may be demoted. The wait starts at its role change or its
+// last SDOWN, and gives a hello that announces r as the new master time to arrive.
 func (c *Core) convertTime(m *master, r *replica) time.Duration {
 	if c.convertsAtOnce(m, r) {
 		return c.now.Mono
@@ -179,7 +178,7 @@ func (c *Core) convertTime(m *master, r *replica) time.Duration {
 	return max(r.roleSince, r.lastDown(), never) + c.demotionWait()
 }
 
-// follow sends the transaction that makes r a replica of a.
+// follow sends the transaction that makes r a replica of a, and requests INFO to see the result.
 //
 // Rule: B-713, E-40.
 func (c *Core) follow(r *replica, a replication.Addr) {
@@ -188,7 +187,8 @@ func (c *Core) follow(r *replica, a replication.Addr) {
 	c.touch(&r.instance)
 }
 
-// isDeaf reports whether peers of m that are well have announced nothing for long: ours may be a configuration of the past.
+// isDeaf reports whether m has healthy peers, but none of their hellos has arrived for three publish periods. Hellos
+// carry new configurations, so this Sentinel's may then be outdated.
 //
 // Rule: G-98, R-24.
 func (c *Core) isDeaf(m *master) bool {
@@ -205,8 +205,8 @@ func (c *Core) isDeaf(m *master) bool {
 	return hasHealthyPeer
 }
 
-// demotionWait is how long Redis Sentinel leaves an unexpected master alone, so that the hello which
-// announces it can arrive.
+// demotionWait is how long an unexpected master is left alone, as in Redis Sentinel, so that a hello that announces it
+// can arrive.
 func (c *Core) demotionWait() time.Duration { return 4 * c.params.PublishPeriod }
 
 // mayDemote reports whether i, which unexpectedly reports the master role, may be demoted or detached.

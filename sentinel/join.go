@@ -25,8 +25,9 @@ func (m *master) hasSupervisedServer() bool {
 	return m.process.supervised || slices.ContainsFunc(m.replicas, func(r *replica) bool { return r.process.supervised })
 }
 
-// expectsSupervisors also recognizes the files of init and of the Helm chart, because the first
-// hello can arrive before the first registration. No file of Redis Sentinel has these settings.
+// expectsSupervisors reports whether m's servers run under supervisors. It also recognizes the configuration files of
+// init and of the Helm chart, because the first hello can arrive before the first registration. No file of Redis
+// Sentinel has these settings.
 func (c *Core) expectsSupervisors(m *master) bool {
 	if m.hasSupervisedServer() {
 		return true
@@ -54,7 +55,8 @@ func (c *Core) learnMaster(m *master, p *peer, addr replication.Addr, h hello.Me
 // isJoining reports whether this Sentinel has yet to learn the master of a supervised group.
 func (c *Core) isJoining(m *master) bool { return m.addrIsSeed && c.expectsSupervisors(m) }
 
-// notify queues the notification script for a warning.
+// notify queues the notification script for a warning. In a supervised group it skips or delays the events that adding
+// a host can cause, so that routine changes raise no alert. Any other warning releases the delayed ones.
 func (c *Core) notify(t event.Type, e *event.Event, m *master) {
 	job := scripts.Job{Rank: scripts.RankOf(t), Argv: []string{m.options.NotificationScript, e.Name, e.Payload}, StartAt: c.now.Mono}
 	switch {
@@ -85,7 +87,8 @@ func (m *master) mayBeRoutine(t event.Type) bool {
 	return t.IsFailoverStep() && m.changesMembers()
 }
 
-// dropHeldNotifications is called when a new configuration has needed no failover.
+// dropHeldNotifications cancels the delayed notifications of m after a new configuration has turned out to be routine.
+// It keeps them if the master is down, because they are then about a real outage.
 func (c *Core) dropHeldNotifications(m *master) {
 	if m.sdown || len(c.scripts.Jobs()) == 0 {
 		return

@@ -20,11 +20,12 @@ const (
 
 // lagState is what the lag of a master's replicas is measured with.
 type lagState struct {
-	head    replication.Head // what its replicas' lag is measured against
-	lagging bool             // since its last INFO reply, a linked replica was found to lag (O-22)
+	head    replication.Head // the newest known offset, against which lag is measured
+	lagging bool             // a linked replica was found to lag since the master's last INFO reply (O-22)
 }
 
-// observeLag takes the offsets from the INFO reply that has just been read.
+// observeLag updates the lag measurement from the INFO reply that has just been parsed, and schedules extra queries if
+// a replica may be notably behind.
 func (c *Core) observeLag(i *instance) {
 	m, notable := i.of, int64(notableLag)
 	if m.options.MaxLag > 0 {

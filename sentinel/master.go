@@ -15,18 +15,18 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// master is a monitored master with all that is known around it.
+// master is a monitored master, with its replicas, its peers and the state of its failovers.
 type master struct {
 	instance
 	node  masterNode
-	shard *shard // nil = it is none of a cluster that is watched
+	shard *shard // nil = it is not a shard of a monitored cluster
 
-	options conf.Options // as set
+	options conf.Options // as configured
 	derivedOptions
 
 	replicas   []*replica
 	peers      []*peer
-	renumbered bool // a replica has a new IP, which another may have too
+	renumbered bool // a replica's IP has changed, so two replicas may now be the same server
 
 	monitoredSince time.Duration // when this process began to monitor it
 	// addrIsSeed says that only the configuration file names addr as the master (M-56).
@@ -55,39 +55,39 @@ type master struct {
 	failovers     status.FailoverCounts
 	findings      findingSchedule
 	sync          syncState
-	openReport    *outage.Report // of an outage or a change under way; nil = none
-	leases        *leases        // those under its name; nil = nobody has asked for any
+	openReport    *outage.Report // of an outage or a change in progress; nil = none
+	leases        *leases        // the proxy leases under its name; nil = no proxy has requested one
 	proxiedUntil  time.Duration  // until when it counts as having proxies (P-29); 0 = no proxy is known
 	fleet         diagnose.Fleet
-	told          ratelimit.Bucket // for configurations that hellos tell
-	answers       ratelimit.Bucket // for answers to hellos of older ones, on channels
-	admitted      ratelimit.Bucket // for Sentinels that hellos make known
+	told          ratelimit.Bucket // limits the configurations adopted from hellos
+	answers       ratelimit.Bucket // limits the hellos published in response to outdated ones
+	admitted      ratelimit.Bucket // limits the peers added from hellos
 	lastPromotion promotedConfig
 	view          clientView
 	guide         *guide          // the server it replicates from, as last queried; nil = never (E-81)
 	applicants    []*guide        // registered servers that are being checked (M-3)
 	maintained    time.Duration   // end of maintenance mode, which suspends automatic failover (G-80); 0 = off
-	switches      []time.Duration // when it was last switched, the oldest first (G-83)
+	switches      []time.Duration // times of its recent switches, oldest first (G-83)
 	badHellos     diagnose.BadHellos
 	otherClock    hello.Clock // of a Sentinel that is behind and whose hellos are dropped (G-97)
 
 	serverReports
 
 	copies        copyMemory         // what is known about the group's data (D-2)
-	former        []replication.Addr // that it had before, the oldest first
+	former        []replication.Addr // its previous addresses, oldest first
 	forgotten     []replication.Addr // replicas that a RESET has removed, until it replies to INFO (G-62)
 	lostWrites    lostWrites
 	unlistedUntil time.Duration // replies show no replicas or peers before this; see listedReplicas
 
 	repointState
 	handoverState
-	disputed   time.Duration // since when a peer disputes our address in this config epoch; never (E-80)
-	badReplica string        // the last replica host that was no address, logged once
+	disputed   time.Duration // since when a peer announces another address in this config epoch (E-80); never = none does
+	badReplica string        // the last listed replica host that was invalid, so that it is logged once
 
 	// syncStuckAt is when a group that is blocked or activating becomes a finding; 0 = it is neither.
 	syncStuckAt time.Duration
 
-	saved *conf.Master // as last given to Durable; nil = changed since
+	saved *conf.Master // cached record for Durable; nil = it must be rebuilt
 
 	diskSwitchover diskSwitchover
 	failback       failbackState
@@ -96,20 +96,21 @@ type master struct {
 
 // derivedOptions caches what derive computes from the options.
 type derivedOptions struct {
-	downAfter        time.Duration // at most longest, as the next two
+	downAfter        time.Duration // this and the next two are capped, so that sums of times cannot overflow
 	failoverTimeout  time.Duration
 	rebootDownAfter  time.Duration     // 0 = off
 	refusedAfter     time.Duration     // 0 = off
 	unreachableAfter time.Duration     // 0 = off
-	words            map[string]string // renames by command in upper case
+	words            map[string]string // renamed commands, keyed by the standard name in upper case
 }
 
-// voters is how many Sentinels vote on this master, ourselves included.
+// voters returns the number of Sentinels, including this one, from which the majority is computed. Expected Sentinels
+// count before they are discovered, so that an isolated minority cannot elect a leader.
 //
 // Rule: B-620, E-6, E-71.
 func (m *master) voters() int { return max(m.knownVoters(), m.expectedSentinels()) }
 
-// knownVoters leaves out the Sentinels that are only expected.
+// knownVoters is voters without the Sentinels that are expected but not yet known.
 func (m *master) knownVoters() int {
 	n := 1
 	for _, p := range m.peers {
@@ -124,8 +125,8 @@ func (m *master) timing(c *Core) quorum.Timing {
 	return quorum.Timing{ElectionTimeout: c.params.ElectionTimeout, FailoverTimeout: m.failoverTimeout}
 }
 
-// current is the address that clients and peers are told: that of the promoted
-// replica from the moment its promotion is proven.
+// current returns the address that is announced to clients and peers. Once a promotion is confirmed, that is the
+// promoted replica's, although m.addr changes only at the end of the failover.
 //
 // Rule: B-402.
 func (m *master) current() replication.Addr { return m.currentInstance().addr }
@@ -137,8 +138,7 @@ func (m *master) currentInstance() *instance {
 	return &m.instance
 }
 
-// rename is the word by which instances of this master know a command, which is
-// given in upper case.
+// rename returns the name under which m's servers accept a command, given in upper case (SENTINEL rename-command).
 //
 // Rule: B-124.
 func (m *master) rename(command string) string {
@@ -148,8 +148,8 @@ func (m *master) rename(command string) string {
 	return command
 }
 
-// derive brings up to date what follows from the options. Of two words for one
-// command the first counts.
+// derive recomputes derivedOptions, and must follow every change of the options. If a command is renamed twice, the
+// first entry applies.
 func (m *master) derive() {
 	o := &m.options
 	m.downAfter, m.failoverTimeout, m.rebootDownAfter = span(o.DownAfter), span(o.FailoverTimeout), span(o.RebootDownAfter)
@@ -199,8 +199,8 @@ func (m *master) eachInstance(f func(*instance)) {
 	}
 }
 
-// masterNode is the node of a master that decides: ODOWN, asks, candidacy and the
-// steps of a failover.
+// masterNode is the scheduler node for decisions about the whole group: ODOWN, queries to peers, elections and
+// failover steps. The master's instance is a separate node, which only monitors that server.
 type masterNode struct {
 	place
 	m *master
@@ -210,12 +210,12 @@ func (w *masterNode) act(c *Core) {
 	m := w.m
 	m.raiseVoterCount()
 	if m.leases != nil {
-		c.touch(m.leases) // whether they are renewed may change below
+		c.touch(m.leases) // the steps below can change whether leases are renewed
 	}
 	if !c.tilt {
 		c.reviewCopies(m)
 	}
-	// First: whether anybody may stand depends on it.
+	// Evaluate ODOWN first, because it decides whether an election may start.
 	c.judgeODown(m)
 	c.judgeShard(m)
 	c.endMaintenance(m)
@@ -223,7 +223,7 @@ func (w *masterNode) act(c *Core) {
 	if c.tilt {
 		return
 	}
-	// Before the election, which must not wait for a discovery that this input has closed.
+	// This precedes the election, so that one can start in the same step in which discovery completes.
 	c.discover(m)
 	c.applyDeclared(m)
 	c.stepDiskSwitchover(m)
@@ -231,7 +231,7 @@ func (w *masterNode) act(c *Core) {
 	c.stepSync(m)
 	c.stepElection(m)
 	c.stepFailover(m)
-	// Behind the election: who has begun to stand in this step asks for votes in it (E-15).
+	// This follows the election, so that a new candidate requests votes in the same step (E-15).
 	c.askPeers(m)
 	c.reportAbandoned(m)
 	c.stepResendsAndFindings(m)

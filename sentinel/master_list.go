@@ -15,8 +15,7 @@ import (
 	"gosentinel/sentinel/internal/hello"
 )
 
-// addMaster starts to watch a master, which may stand for a shard of a cluster. Its votes begin at the current epoch, so
-// that removing a master and adding it again forgets none.
+// addMaster starts to monitor a master. sh is nil unless the master is a shard of a cluster.
 //
 // Rule: K-2.8, E-18, E-21.
 func (c *Core) addMaster(name string, addr replication.Addr, options conf.Options, sh *shard) *master {
@@ -35,7 +34,8 @@ func (c *Core) addMaster(name string, addr replication.Addr, options conf.Option
 	return m
 }
 
-// newMaster returns a master that is not yet listed or linked.
+// newMaster returns a master that is not yet listed or linked. Its ballot starts at the current epoch, so that
+// removing a master and adding it again cannot allow a second vote in one epoch.
 func (c *Core) newMaster(name string, addr replication.Addr, options conf.Options, sh *shard) *master {
 	m := &master{
 		shard:          sh,
@@ -57,15 +57,14 @@ func (c *Core) newMaster(name string, addr replication.Addr, options conf.Option
 	m.role = replication.Master
 	m.info = unreported()
 	m.node.m = m
-	m.findings.next = c.now.Mono + findEvery + partOf(findEvery, uint64(len(c.masters))) // not all at once
+	m.findings.next = c.now.Mono + findEvery + partOf(findEvery, uint64(len(c.masters))) // spreads the checks of many masters
 	m.election.reset()
 	m.discovery.reset(c.now.Mono)
 	return m
 }
 
-// load adds a master as the file describes it. An address that the settings do
-// not allow is an error; a replica or peer that stands there twice counts once,
-// and a line with our own run id is none.
+// load adds a master from the saved state, or returns an error for a duplicate name or an address that the settings do
+// not allow. It skips duplicate replicas and peers, and a peer with this Sentinel's own run ID.
 //
 // Rule: B-1104, C-52, E-18, E-21, E-24.
 func (c *Core) load(f *conf.Master, sh *shard) error {
@@ -101,16 +100,15 @@ func (c *Core) load(f *conf.Master, sh *shard) error {
 		if p.RunID == "" || p.RunID == c.myID || m.findPeer(p.RunID) != nil {
 			continue
 		}
-		// It was known in a former life, and no hello of this one may lower the majority (E-6).
+		// A saved peer always counts as a voter. Otherwise a forged hello could lower the majority (E-6).
 		c.newPeer(m, addr, p.RunID).vouch()
-		// Who knows a peer from before has not lost the others (W-35).
+		// The saved peers already define the majority, so elections need not wait for discovery (W-35).
 		m.discovery.skip()
 	}
 	return nil
 }
 
-// newReplica adds a replica to m. The caller has made sure that m does not
-// have it yet, and announces it.
+// newReplica adds a replica to m. The caller must check that it is new, and publish the event.
 func (c *Core) newReplica(m *master, addr replication.Addr) *replica {
 	r := &replica{
 		replicaAttempt: replicaAttempt{sentAt: never}, demotionState: demotionState{demotedAt: never},
@@ -130,13 +128,13 @@ func (c *Core) newReplica(m *master, addr replication.Addr) *replica {
 	return r
 }
 
-// replicaName is the name of a replica: its address as it is shown.
+// replicaName returns the name of a replica, which is its address as announced to clients.
 func (c *Core) replicaName(a replication.Addr) string {
 	return replication.Join(a.Shown(c.announceHostnames), a.Port)
 }
 
-// newPeer adds a Sentinel to m, on the link that it has under other masters.
-// The caller has made sure that m does not have it yet, and announces it.
+// newPeer adds a Sentinel to m. It shares the link that other masters already have to that Sentinel. The caller must
+// check that the peer is new, and publish the event.
 //
 // Rule: B-121.
 func (c *Core) newPeer(m *master, addr replication.Addr, runID string) *peer {
@@ -153,7 +151,7 @@ func (c *Core) newPeer(m *master, addr replication.Addr, runID string) *peer {
 	c.joinPeerLink(p)
 	p.vouched = p.link.proof == proofGiven || p.link.proof == proofDenied
 	m.peers = append(m.peers, p)
-	// Whom it knows has to be heard before discovery is closed again (E-18).
+	// The new peer may know further Sentinels, so discovery is incomplete until it has listed them (E-18).
 	m.discovery.reopen()
 	m.invalidateSaved()
 	c.bindName(&p.instance)
@@ -162,24 +160,25 @@ func (c *Core) newPeer(m *master, addr replication.Addr, runID string) *peer {
 	return p
 }
 
-// retire lets an instance act no more and takes it off its link.
+// retire stops monitoring an instance and removes it from its link.
 func (c *Core) retire(i *instance) {
 	c.leaveLink(i)
 	c.dismiss(i)
 }
 
-// dismiss lets an instance act no more, whose link may be another's now.
+// dismiss removes an instance from the scheduler and the DNS cache. It leaves the link alone, which another instance
+// may have taken over.
 func (c *Core) dismiss(i *instance) {
 	c.unbindName(i)
 	c.drop(i)
 }
 
-// removeMaster stops watching m, tells so, and forgets all that is known around it.
+// removeMaster stops monitoring m, publishes -monitor, and discards its replicas and peers.
 //
 // Rule: K-2.9.
 func (c *Core) removeMaster(m *master) {
 	invariant.That(c.byName[m.name] == m, "K-2.9", "removing %s, which is not monitored", m.name)
-	c.change() // before the rest: nobody is to be told of what a crash would undo
+	c.change() // first, so that the effects below wait for the write and reveal nothing that a crash would undo
 	c.emit(Show{Master: m.name, Gone: true})
 	c.event(event.MonitorEnd, &m.instance, "")
 	if m.leases != nil {
@@ -195,14 +194,14 @@ func (c *Core) removeMaster(m *master) {
 	invariant.That(len(c.masters) == len(c.byName), "K-2.9", "%d masters are listed but %d are indexed by name", len(c.masters), len(c.byName))
 }
 
-// resetMaster forgets replicas, peers, opinions and a failover of m. What the
-// file holds of m changes, but is not written for this. A new configuration that
-// is being told stays: others may have heard of it, with its config epoch.
+// resetMaster implements SENTINEL RESET: it discards the replicas, peers, opinions and failover of m, so that they are
+// discovered again. As in Redis Sentinel, that alone starts no write. A promotion that is already announced is
+// completed, not discarded, because peers may have adopted it with its config epoch.
 //
 // Rule: B-104, K-2.4, E-18, S-7, G-62.
 // Departs: ADR 0002.
 func (c *Core) resetMaster(m *master) {
-	// Before all is forgotten: it is this attempt that knows the new address.
+	// Complete the switch first, because only the failover knows the new address.
 	if m.failover.state >= stateReconfSlaves {
 		c.endFailover(m, false)
 	}
@@ -219,7 +218,7 @@ func (c *Core) resetMaster(m *master) {
 	m.clearDown()
 	m.repointState.reset()
 	m.resetCopies()
-	// The epoch stays, or the same vote could be given to two (B-104, S-2).
+	// The ballot keeps its epoch. Otherwise this Sentinel could vote for two candidates in it (B-104, S-2).
 	m.ballot.Forget(false)
 	m.election.reset()
 	c.clearAttempt(m)
@@ -257,8 +256,8 @@ func (m *master) listedPeers(at time.Duration) []*peer {
 	return m.peers
 }
 
-// listAfterOperatorsHello ends the wait of listedReplicas if a client other than a Sentinel has published
-// a hello. That is no discovery, and Redis Sentinel shows its effect immediately.
+// listAfterOperatorsHello ends the wait of listedReplicas if a client other than a Sentinel has published a hello.
+// Redis Sentinel shows the effect of such a hello immediately, and scripts may rely on that.
 func (c *Core) listAfterOperatorsHello(in Request) {
 	if strings.HasPrefix(in.Client, "sentinel-") {
 		return
@@ -269,7 +268,7 @@ func (c *Core) listAfterOperatorsHello(in Request) {
 	}
 }
 
-// touchMaster lets all of m act in this step, after a change of its options.
+// touchMaster makes m and all its instances act in this step, because their deadlines depend on its options.
 func (c *Core) touchMaster(m *master) {
 	m.eachInstance(func(i *instance) {
 		c.touch(i)
@@ -278,22 +277,22 @@ func (c *Core) touchMaster(m *master) {
 	c.touch(&m.node)
 }
 
-// announceMonitor tells that m is watched.
+// announceMonitor publishes +monitor.
 func (c *Core) announceMonitor(m *master) {
 	c.event(event.Monitor, &m.instance, " quorum "+itoa(m.options.Quorum))
 }
 
-// reindex files m anew after its address, old until now, has changed.
+// reindex updates the index by address after m has moved from old.
 func (c *Core) reindex(m *master, old replication.Addr) {
 	c.byAddr.Remove(m, old)
 	c.byAddr.Add(m, m.addr)
 	invariant.That(c.byAddr.Find(m.addr) != nil, "K-2.3", "master %s is not indexed by its address", m.name)
 }
 
-// ms is d in whole milliseconds.
+// ms returns d in whole milliseconds.
 func ms(d time.Duration) int64 { return d.Milliseconds() }
 
-// removeReplica forgets r, which is none of m any more.
+// removeReplica stops monitoring r and saves the change.
 func (c *Core) removeReplica(m *master, r *replica) {
 	m.replicas = slices.DeleteFunc(m.replicas, func(x *replica) bool { return x == r })
 	c.retire(&r.instance)
@@ -301,7 +300,8 @@ func (c *Core) removeReplica(m *master, r *replica) {
 	c.touch(&m.node)
 }
 
-// endName takes the name of a shard, which gets another one: to clients one master goes and another comes.
+// endName withdraws the name of a shard that is being renamed; giveName must follow. Clients see one master removed
+// and another added.
 func (c *Core) endName(m *master) {
 	c.changeMaster(m)
 	c.emit(Show{Master: m.name, Gone: true})
@@ -309,6 +309,7 @@ func (c *Core) endName(m *master) {
 	delete(c.byName, m.name)
 }
 
+// giveName completes the renaming of a shard, and announces the new name to clients and peers.
 func (c *Core) giveName(m *master, name string) {
 	m.name = name
 	c.bindLeases(m)
@@ -332,5 +333,6 @@ func (m *master) unlistPeer(p *peer) {
 	m.peers = slices.DeleteFunc(m.peers, func(x *peer) bool { return x == p })
 }
 
-// clearForgotten lets the replicas that a RESET has removed be added again.
+// clearForgotten drops the list of replicas that a RESET has removed. It is kept only to restore them if the master
+// fails before it has listed its replicas again.
 func (m *master) clearForgotten() { m.forgotten = nil }

@@ -10,27 +10,26 @@ import (
 	"gosentinel/sentinel/internal/hello"
 )
 
-// An address changes hands: where a replica of ours was, the master of another group
-// may be today. To make that a replica of ours would wipe its data, and our hellos
-// would tell its Sentinels of our master. So a master that appears where a replica
-// was, and is nobody we know, is left alone for a moment; and as long as several
-// Sentinels that are none of ours name it as their master.
+// Addresses are reused: the master of another group may now run at the address of a replica. Making it a replica would
+// erase its data, and this group's hellos would mislead its Sentinels. So an unknown master at a replica's address
+// receives only read-only queries for two publish periods, and for as long as two Sentinels of another group claim it.
 //
 // Rule: G-64, G-65.
 
-// masterLately is x.
+// masterLately is how long a former master counts as a member whatever it reports. After a restart it has a new run
+// ID, and may have no replication ID of the group.
 const masterLately = 10 * time.Minute
 
-// identity is what tells whether a replica is the instance that we knew. The zero
-// value knows nothing.
+// identity is the evidence on whether the server at a replica's address belongs to the group. The zero value has none.
 type identity struct {
-	member    string        // the run id that it had while it followed our master, or was it
-	masterAt  time.Duration // when it was our master last; 0 = it was not
-	strangeAt time.Duration // since when it is a master that we do not know; 0 = it is not
+	member    string        // its run ID when it last replicated from the group's master, or was the master
+	masterAt  time.Duration // when it was last the group's master; 0 = never
+	strangeAt time.Duration // since when it is an unknown master; 0 = it is not
 	claims    hello.Claims
 	isReused  bool // see noteReusedAddress
 
-	claimedUntil, aloneUntil time.Duration // as last judged
+	claimedUntil time.Duration // until when other Sentinels claim it; see judgeClaims
+	aloneUntil   time.Duration // until when it receives only read-only queries
 }
 
 // strangerClaim records a hello in which an unknown Sentinel names a server as its master.
@@ -39,7 +38,8 @@ type strangerClaim struct {
 	at time.Duration
 }
 
-// recognise takes what r says of itself.
+// recognise updates the evidence on r's membership after an INFO reply. It starts the waiting time, and logs it once,
+// when r turns out to be an unknown master.
 //
 // Rule: G-64.
 func (c *Core) recognise(r *replica) {
@@ -57,7 +57,7 @@ func (c *Core) recognise(r *replica) {
 	c.judgeClaims(r)
 }
 
-// isMember reports whether something speaks for r being the instance that it was.
+// isMember reports whether there is evidence that the server at r's address belongs to the group.
 //
 // Rule: G-64.
 func (c *Core) isMember(r *replica) bool {
@@ -85,8 +85,8 @@ func (r *replica) sharesGroupData() bool {
 	return false
 }
 
-// hearClaim notes that a hello, heard on the channel of a replica from nobody whom we
-// know, names that one as a master, or the one that it follows.
+// hearClaim records a hello of an unknown Sentinel on a replica's channel, if it names that replica, or the server
+// that it replicates from, as the master of another group.
 //
 // Rule: G-65.
 func (c *Core) hearClaim(h *hello.Message, from *instance) {
@@ -105,9 +105,8 @@ func (c *Core) hearClaim(h *hello.Message, from *instance) {
 	c.judgeClaims(r)
 }
 
-// judgeClaims takes anew till when r is to be left alone: several others claim it, or
-// it is a master that nobody knows. What speaks for r is looked at here, when it or
-// somebody says something about it, and counts till the next time.
+// judgeClaims recomputes until when r must not be reconfigured, because other Sentinels claim it or it is an unknown
+// master. The result is cached until the next INFO or claim, so that r's deadlines change only when r is scheduled.
 //
 // Rule: G-64, G-65.
 func (c *Core) judgeClaims(r *replica) {
@@ -147,14 +146,13 @@ func (c *Core) disowns(r *replica) bool {
 	return c.leavesAlone(r) && c.now.Mono < r.identity.claimedUntil
 }
 
-// isStranger reports whether the hello of a Sentinel that is no peer of m is to be
-// dropped: it names another master, and nothing shows that it is of our group. Our
-// hellos go where it listens, so that one of ours that is only behind learns of our
-// configuration and comes back with it.
+// isStranger reports whether to drop a hello because it seems to come from another group with the same master name: an
+// unknown Sentinel announces another master on a replica's channel. If that Sentinel is only an outdated member of
+// this group, it receives this Sentinel's hellos there, and is accepted once it announces the same master.
 //
 // Rule: G-63.
 func (c *Core) isStranger(m *master, h *hello.Message, from *instance) bool {
-	// What is heard on the master's own channel, or is told to us, is said to those who watch it.
+	// A hello on the master's own channel, or one sent directly to this Sentinel, is meant for this group.
 	if !m.options.GuardForeign || from == nil || from.kind != kindReplica || m.findPeer(h.RunID) != nil {
 		return false
 	}
@@ -167,7 +165,7 @@ func (c *Core) isStranger(m *master, h *hello.Message, from *instance) bool {
 			return false
 		}
 	}
-	// With nobody to ask, anybody who knows of a master is welcome.
+	// If the master is down and no peer is usable, this hello may be the only way to find the new master.
 	return !m.sdown || c.usable(m) > 1
 }
 

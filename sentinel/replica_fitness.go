@@ -15,7 +15,7 @@ import (
 // second, and can wait 10 s for its server in between.
 const filesReportTTL = 15 * time.Second
 
-// currency says whether r has followed its master until that failed.
+// currency returns whether r kept up with its master until the master failed.
 //
 // Rule: CL-47.
 func (r *replica) currency() health.Currency {

@@ -28,7 +28,8 @@ const (
 	peerReturnTime = 2 * time.Second
 )
 
-// watchReplicationLinks takes a valid reply to PING, before it resets the clocks of l.
+// watchReplicationLinks starts to watch the replication links of a server that responds again after an outage. It must
+// run before the reply to PING resets the clocks of l, which show how long the outage was.
 func (c *Core) watchReplicationLinks(l *link) {
 	i := l.users[0]
 	if i.kind == kindPeer || l.silence(c) < health.LinkSilence || i.isNode() || i.of.isOnlyWatched() {
@@ -42,7 +43,8 @@ func (c *Core) watchReplicationLinks(l *link) {
 	}
 }
 
-// considerStalledLink runs after each INFO reply of r.
+// considerStalledLink runs after each INFO reply of r. If both servers respond but their replication link is stalled,
+// it makes r reconnect, which Redis would do only after repl-timeout.
 func (c *Core) considerStalledLink(m *master, r *replica) {
 	c.closeLinksOfFormerIP(m, r)
 	if !r.linkWatch.Active() {
@@ -107,6 +109,8 @@ func (c *Core) closeReplicaLinks(m *master) {
 	c.sendGated(&m.link.cmd, pending{is: sendRelink, inst: &m.instance}, []string{m.rename("CLIENT"), "KILL", "TYPE", "slave"})
 }
 
+// ensureSafeToRelink reports whether this Sentinel should perform the repair. It may send queries whose replies allow
+// a later attempt.
 func (c *Core) ensureSafeToRelink(m *master, r *replica, repair health.LinkRepair) bool {
 	if !c.mayTouchLink(m, r) || c.leavesRelinkToPeer(m, r) {
 		return false
@@ -119,7 +123,8 @@ func (c *Core) mayTouchLink(m *master, r *replica) bool {
 	return !c.inMaintenance(m) && c.mayRepairLink(m, r)
 }
 
-// mayRepairLink is mayTouchLink for a fault that no work of an operator on the link can explain.
+// mayRepairLink is mayTouchLink without the check for maintenance, for faults that an operator's work on the link
+// cannot explain.
 func (c *Core) mayRepairLink(m *master, r *replica) bool {
 	if c.tilt || c.disk.Blocking || c.leavesAlone(r) || !r.connected() {
 		return false
@@ -127,7 +132,8 @@ func (c *Core) mayRepairLink(m *master, r *replica) bool {
 	return m.failover.state == stateNone && c.looksSane(m)
 }
 
-// ensureSafeToRedial reports whether it may also send SLAVEOF, which could undo a promotion that it has not learned of.
+// ensureSafeToRedial reports whether this Sentinel may also send SLAVEOF, which could undo a promotion that it has not
+// learned of.
 func (c *Core) ensureSafeToRedial(m *master, r *replica) bool {
 	return !c.awaitsLeader(m) && c.confirmed(m) && c.ensureSafeToRepoint(m, r)
 }
@@ -145,6 +151,7 @@ func (c *Core) leavesRelinkToPeer(m *master, r *replica) bool {
 	})
 }
 
+// relinkReply logs a server's rejection of the repair commands.
 func (c *Core) relinkReply(i *instance, v resp.Value) {
 	refused := roleChangeError(v)
 	if refused != "" {
