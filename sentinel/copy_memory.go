@@ -276,12 +276,13 @@ func (c *Core) observeKeys(m *master, i *instance) {
 	}
 	accepted := i.kind == kindMaster && i.info.Role == replication.Master && memory.history.Pending == 0
 	shrunk := accepted && keys < saved && c.now.Mono >= memory.keysAt+shrinkAfter
-	if keys/2 >= max(saved, 1) || saved == 0 && keys > 0 || shrunk {
+	doubled, hasFirstKeys := keys/2 >= max(saved, 1), saved == 0 && keys > 0
+	if doubled || hasFirstKeys || shrunk {
 		memory.history.Keys, memory.keysAt = keys, c.now.Mono
 		c.historyChanged(m)
 	}
 	// A file that says "no keys" would let a restarted Sentinel promote an empty server.
-	if saved == 0 && keys > 0 && m.shard == nil {
+	if hasFirstKeys && m.shard == nil {
 		c.changeAdvisory()
 	}
 }
@@ -303,7 +304,8 @@ func (c *Core) observeReplica(r *replica) {
 		c.retryMaster(m)
 	}
 	// A master takes a new replication ID when its first replica connects.
-	if r.record.SyncedID != synced && m.infoAt != never && m.role == replication.Master && !m.sdown && m.info.ReplID != r.record.SyncedID {
+	hasNewID := r.record.SyncedID != synced && r.record.SyncedID != m.info.ReplID
+	if hasNewID && m.infoAt != never && m.role == replication.Master && !m.sdown {
 		c.askAnew(&m.instance)
 	}
 }
@@ -311,13 +313,14 @@ func (c *Core) observeReplica(r *replica) {
 // noteInterruption records when r stopped responding. A connection to a host that
 // lost power stays open, so the first unanswered PING bounds that time too.
 func (c *Core) noteInterruption(r *replica) {
+	if r.connected() {
+		return
+	}
 	// The master's list shows whether a member has stopped or is only out of this Sentinel's reach (SY-16).
-	if !r.connected() && r.interruptedAt == farAway && r.of.synchronous() {
+	if r.interruptedAt == farAway && r.of.synchronous() {
 		c.askAnew(&r.of.instance)
 	}
-	if !r.connected() {
-		r.interruptedAt = min(r.interruptedAt, c.now.Mono, r.link.wellAt+c.params.PingPeriod)
-	}
+	r.interruptedAt = min(r.interruptedAt, c.now.Mono, r.link.wellAt+c.params.PingPeriod)
 }
 
 // isGroupReplID reports whether id is a replication ID of m's present data.

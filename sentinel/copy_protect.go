@@ -68,7 +68,10 @@ func (c *Core) awaitsLeader(m *master) bool {
 // received on the connection which carries the command.
 func (c *Core) mayDetach(i *instance) bool {
 	repeated := i.detachedAt != 0 && (i.infoSentAt < i.detachedAt || c.now.Mono < i.detachedAt+demoteAgain)
-	if !i.reportedOnThisConnection() || i.info.Detached() || repeated || i.link.full() || i.isNode() {
+	if i.info.Detached() || repeated {
+		return false // it is detached, or the previous command may still take effect
+	}
+	if !i.reportedOnThisConnection() || i.link.full() || i.isNode() {
 		return false
 	}
 	if i.replica != nil && (i.replica.unconfirmedPromotion || c.leavesAlone(i.replica)) {
@@ -80,9 +83,8 @@ func (c *Core) mayDetach(i *instance) bool {
 	if !c.mayDemote(i) {
 		return false
 	}
-	heardHellos := c.now.Mono >= i.link.cmd.upAt+2*c.params.PublishPeriod
-	if heardHellos {
-		return true
+	if c.now.Mono >= i.link.cmd.upAt+2*c.params.PublishPeriod {
+		return true // a hello that announces it as the new master would have arrived by now
 	}
 	// A master whose connection has just been closed may be the new one, with its hello on the way.
 	if i.link.cmd.upAt > i.process.seenAt {

@@ -150,7 +150,8 @@ func (c *Core) logWait(m *master, d *decision) {
 	memory := &m.copies
 	// A loading server moves the deadline at each INFO, so a later deadline alone is not logged.
 	hasMoved := d.Deadline > memory.loggedDeadline || memory.loggedDeadline == bestcopy.Forever
-	if memory.waitLogged && !(hasMoved && d.Reason != memory.loggedReason) && c.now.Mono < memory.loggedDeadline {
+	isNewWait := hasMoved && d.Reason != memory.loggedReason
+	if memory.waitLogged && !isNewWait && c.now.Mono < memory.loggedDeadline {
 		return
 	}
 	memory.waitLogged, memory.loggedDeadline, memory.loggedReason = true, d.Deadline, d.Reason
@@ -208,7 +209,9 @@ func (c *Core) masterQueryReply(p *peer, v resp.Value) {
 	fields := reply.FieldsOf(v.Unfold())
 	sinceReply, sinceValidReply := fields.Number("last-ping-reply"), fields.Number("last-ok-ping-reply")
 	_, hasOtherMaster := c.knowsMasterAs(p)
-	if hasOtherMaster || p.mute() || !fields.Has("s_down") || sinceReply < 0 || sinceReply >= min(sinceValidReply, ms(c.now.Mono)) {
+	// A reply that is newer than the last valid one was an error.
+	repliedWithError := sinceReply >= 0 && sinceReply < min(sinceValidReply, ms(c.now.Mono))
+	if hasOtherMaster || p.mute() || !fields.Has("s_down") || !repliedWithError {
 		return
 	}
 	memory := &p.of.copies

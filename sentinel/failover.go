@@ -102,26 +102,7 @@ func (c *Core) stepFailover(m *master) {
 		return
 	}
 	if f.state == stateSelectSlave {
-		for _, r := range m.replicas {
-			c.redialForSelection(r, f.electedAt)
-		}
-		switch {
-		case c.awaitCandidate(m):
-		case m.mayBeSpared() && m.sdown && c.now.Mono < c.retryEnd(m): // the master may yet reply
-		case m.usesSyncRules():
-			if !c.awaitCatchUp(m) {
-				c.selectSynchronously(m)
-			}
-		case !f.kind.promotes():
-			c.resolveDispute(m)
-		case m.cutOverTarget() != nil && !f.sentOne && !f.kind.isManual():
-			c.followCutOver(m, m.cutOverTarget())
-		case c.onlyFollows(m) || f.kind.adopts():
-			c.selectSuccessor(m)
-		case c.awaitCatchUp(m):
-		default:
-			c.selectServer(m)
-		}
+		c.stepSelection(m)
 	}
 	// The states follow each other within one step where nothing is waited for.
 	if f.state == stateSendNoOne {
@@ -138,6 +119,32 @@ func (c *Core) stepFailover(m *master) {
 	}
 }
 
+// stepSelection runs the selection that fits the mode and the kind of attempt. An empty case waits.
+func (c *Core) stepSelection(m *master) {
+	f := &m.failover
+	for _, r := range m.replicas {
+		c.redialForSelection(r, f.electedAt)
+	}
+	switch {
+	case c.awaitCandidate(m):
+	case m.mayBeSpared() && m.sdown && c.now.Mono < c.retryEnd(m): // the master may yet reply
+	case m.usesSyncRules():
+		if !c.awaitCatchUp(m) {
+			c.selectSynchronously(m)
+		}
+	case !f.kind.promotes():
+		c.resolveDispute(m)
+	case m.cutOverTarget() != nil && !f.sentOne && !f.kind.isManual():
+		c.followCutOver(m, m.cutOverTarget())
+	case c.onlyFollows(m) || f.kind.adopts():
+		c.selectSuccessor(m)
+	case c.awaitCatchUp(m):
+	default:
+		c.selectServer(m)
+	}
+}
+
+// failoverDue is when stepFailover has work to do without an input.
 func (c *Core) failoverDue(m *master) time.Duration {
 	f := &m.failover
 	switch f.state {
@@ -180,15 +187,16 @@ func (c *Core) elected(m *master) {
 	c.simulateCrash(afterElection)
 	c.enter(m, stateSelectSlave)
 	c.event(event.FailoverStateSelectSlave, &m.instance, "")
+	// INFO received since SDOWN is fresh enough to compare offsets (E-50). If the servers' roles decide the
+	// outcome, INFO must be newer than the election, because another leader may have changed them (E-54, E-80 to E-82).
+	rolesDecide := !f.kind.promotes() || f.kind.adopts() || m.role == replication.Replica || m.synchronous()
 	for _, r := range m.replicas {
-		// INFO since our SDOWN is fresh enough for an ordinary choice (E-50). In these cases a role
-		// decides, and that has to be newer than the election (E-54, E-80 to E-82).
-		if !f.kind.promotes() || f.kind.adopts() || r.isNode() || c.mayHaveBeenPromoted(m) || m.role == replication.Replica || m.synchronous() {
+		if rolesDecide || r.isNode() || c.mayHaveBeenPromoted(m) {
 			r.infoPoll.request()
 		}
 		c.touch(&r.instance)
 	}
-	if !f.kind.promotes() || f.kind.adopts() || m.role == replication.Replica || c.needsCatchUp(m) || m.synchronous() {
+	if rolesDecide || c.needsCatchUp(m) {
 		m.infoPoll.request()
 	}
 	c.touch(&m.instance)
@@ -446,6 +454,15 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 		c.logLine(event.LevelNotice, fmt.Sprintf("Coordinated failover of '%s': switchover completed in %d ms", m.name, ms(c.now.Mono-f.handing.since)))
 		m.assumeHandoverEnded() // there is nothing to be ended before it is told to follow (G-35)
 	}
+	c.announcePromotion(m, r)
+}
+
+// announcePromotion makes r the master of a new configuration, and begins to repoint the other servers.
+// The announcements are held until that configuration is on disk, so a restart cannot take one back.
+//
+// Rule: B-530, E-40.
+func (c *Core) announcePromotion(m *master, r *replica) {
+	f := &m.failover
 	c.tookOver(m, r)
 	m.copies.history.Observe(&r.info, bestcopy.Promotion)
 	c.holdIfPlanned(m, r, f.kind.isPlanned())
@@ -486,7 +503,8 @@ func (c *Core) demoteOld(m *master) {
 	f.handing.paused = false
 	c.endAck(m)
 	// Without a connection considerRole does it when it is back (E-57).
-	if m.link.cmd.state == connClosed || m.isNode() || m.synchronous() && !m.reportedOnThisConnection() {
+	unidentified := m.synchronous() && !m.reportedOnThisConnection()
+	if m.link.cmd.state == connClosed || m.isNode() || unidentified {
 		return
 	}
 	c.changeRole(&m.instance, order{to: f.promoted.addr, unpause: unpause})

@@ -17,17 +17,17 @@ func (c *Core) hearDispute(m *master, p *peer) {
 	if p.mute() {
 		return
 	}
+	announced := replication.Join(p.said.addr.Shown(c.announceHostnames), p.said.addr.Port)
 	if m.configEpoch == 0 {
 		// Configured differently by hand: nobody can know who is right.
 		c.complain(p.link, problems.Address, m.name, "announces %s as the master, but this Sentinel has a different address and both have config epoch 0. Correct the sentinel monitor line on one of them",
-			replication.Join(p.said.addr.Shown(c.announceHostnames), p.said.addr.Port))
+			announced)
 		return
 	}
 	// One hello may have been under way while its sender, or we, switched.
 	if p.disputeAt == never {
 		p.disputeAt = c.now.Mono
-		c.logLine(event.LevelWarning, fmt.Sprintf("%s announces a conflicting master %s for config epoch %d", p.describe(c),
-			replication.Join(p.said.addr.Shown(c.announceHostnames), p.said.addr.Port), m.configEpoch))
+		c.logLine(event.LevelWarning, fmt.Sprintf("%s announces a conflicting master %s for config epoch %d", p.describe(c), announced, m.configEpoch))
 		return
 	}
 	if c.now.Mono-p.disputeAt >= c.params.PublishPeriod && m.disputed == never {
@@ -102,28 +102,28 @@ type claim struct {
 // Rule: E-80.
 func (c *Core) bestClaim(m *master) (best *instance, awaited bool) {
 	var masters, others claim
-	silent := false
-	look := func(addr replication.Addr) {
+	hasUnreported := false
+	consider := func(addr replication.Addr) {
 		i, votes := m.instanceAt(addr), m.announcers(addr)
 		switch {
 		case i == nil || !i.connected() || i.infoAt <= m.failover.electedAt:
 			awaited = awaited || i != nil && i.connected()
 			// Who does not answer may be the one master among them, so none that is no master is
 			// taken.
-			silent = silent || votes > 0
+			hasUnreported = hasUnreported || votes > 0
 		case i.info.Role == replication.Master:
 			masters.take(i, votes)
 		case votes > 0:
 			others.take(i, votes)
 		}
 	}
-	look(m.addr)
+	consider(m.addr)
 	for _, p := range m.peers {
 		if !p.mute() {
-			look(p.said.addr)
+			consider(p.said.addr)
 		}
 	}
-	if masters.i == nil && !silent {
+	if masters.i == nil && !hasUnreported {
 		return others.i, awaited
 	}
 	return masters.i, awaited

@@ -174,14 +174,14 @@ func roleChangeError(v resp.Value) string {
 func (c *Core) repeatAlone(i *instance, o order) {
 	m, to := i.of, o.to
 	switch {
-	case to.Host == "" && i.role == replication.Master && !i.isNode() && i.link.cmd.state != connClosed:
+	case o.promotes() && i.role == replication.Master && !i.isNode() && i.link.cmd.state != connClosed:
 		// Its master has handed over to it. Its file says still whom it followed, and a restart
 		// would make it a replica of its own one.
 		c.sendFollowUps(i, &o)
-	case to.Host == "":
+	case o.promotes():
 		// Not sent from here: SLAVEOF NO ONE once more is a promotion, and asks whether we still
 		// lead (E-34).
-		if r := i.replica; r != nil && r.promoted && m.failover.state == stateWaitPromotion {
+		if i.isBeingPromoted() {
 			m.failover.again = true
 			c.touch(&m.node)
 		}
@@ -192,12 +192,18 @@ func (c *Core) repeatAlone(i *instance, o order) {
 	}
 }
 
+// isBeingPromoted reports whether i is the selected replica and its promotion is not confirmed yet.
+func (i *instance) isBeingPromoted() bool {
+	return i.replica != nil && i.replica.promoted && i.of.failover.state == stateWaitPromotion
+}
+
 // choosable reports whether r, which was a master when it was told otherwise, may be
 // the choice of another by now: we have given a vote whose outcome we do not know.
 //
 // Rule: E-44.
 func (c *Core) choosable(m *master, r *replica) bool {
-	return m.ballot.Unfinished(m.configEpoch) && m.ballot.Vote != c.self() && r.role == replication.Master && c.now.Mono < c.convertTime(m, r)
+	votedForPeer := m.ballot.Unfinished(m.configEpoch) && m.ballot.Vote != c.self()
+	return votedForPeer && r.role == replication.Master && c.now.Mono < c.convertTime(m, r)
 }
 
 // promoteAlone repeats a refused promotion outside of a transaction: an
@@ -231,7 +237,7 @@ func (c *Core) aloneReply(i *instance, p *pending, v resp.Value) {
 		c.repeatAlone(i, *p.order)
 	case v.Kind == resp.Error:
 		c.note(i, "refused SLAVEOF", v.Str)
-		if f := &m.failover; p.order.promotes() && i.replica != nil && i.replica.promoted && f.state == stateWaitPromotion {
+		if f := &m.failover; p.order.promotes() && i.isBeingPromoted() {
 			// No verdict yet: an INFO asked for behind it may say role:master all the same (E-52).
 			f.refused, f.refusedAt = c.words(i.link, v.Str), p.at
 		}

@@ -174,12 +174,14 @@ func (c *Core) fillSlots(m *master) {
 		if !m.concerns(r) || r.reconf != reconfNone || r.sdown || !r.connected() {
 			continue
 		}
-		// Only its own word tells that it still follows the old master.
-		if r.left && (r.infoAt == never || c.outvoted(m)) || !c.ensureSafeToRepoint(m, r) {
+		// After the switch, only the replica's own INFO shows that it still follows the old master.
+		if r.left && r.infoAt == never {
 			continue
 		}
-		// Nodes re-point themselves, and nobody waits for them (E-83), nor for who is another's (G-65).
-		if r.is(m.target()) || r.isNode() || c.leavesAlone(r) || r.nameUnchecked() || r.left && !(r.role == replication.Replica && r.followsAddr(m.restFrom)) {
+		if r.left && c.outvoted(m) || !c.ensureSafeToRepoint(m, r) {
+			continue
+		}
+		if r.is(m.target()) || !c.failoverMayRepoint(m, r) {
 			c.followed(m, r)
 			continue
 		}
@@ -189,6 +191,21 @@ func (c *Core) fillSlots(m *master) {
 	}
 }
 
+// failoverMayRepoint reports whether it is this failover's task to point r to the new master.
+func (c *Core) failoverMayRepoint(m *master, r *replica) bool {
+	switch {
+	case r.isNode():
+		return false // cluster nodes repoint themselves (E-83)
+	case c.leavesAlone(r), r.nameUnchecked():
+		return false // the server at that address may belong to another group (G-65)
+	case r.left:
+		// If it has another role or source by now, something other than this failover has changed it.
+		return r.role == replication.Replica && r.followsAddr(m.restFrom)
+	}
+	return true
+}
+
+// sendFollow points r to the new master and publishes the event t.
 func (c *Core) sendFollow(m *master, r *replica, t event.Type) {
 	invariant.That(m.repointing() && m.concerns(r), "E-56", "%s is not a replica that this failover reconfigures", r.name)
 	invariant.That(!m.target().sdown, "E-56", "pointing %s to a master that is down", r.name)
@@ -220,7 +237,7 @@ func (c *Core) pointTheRest(m *master) {
 	}
 	for _, r := range m.replicas {
 		// Whoever was told already, in a slot, is not told again: it may just be synchronising.
-		if r.left && r.reconf == reconfNone && r.connected() && !r.isNode() && !c.leavesAlone(r) && !r.nameUnchecked() && r.role == replication.Replica && r.followsAddr(m.restFrom) {
+		if r.left && r.reconf == reconfNone && r.connected() && c.failoverMayRepoint(m, r) {
 			c.sendFollow(m, r, event.SlaveReconfSentBe)
 		}
 	}
@@ -257,24 +274,20 @@ func (c *Core) slotEnd(r *replica) time.Duration {
 func (c *Core) slotsDue(m *master) time.Duration {
 	due := farAway
 	for _, r := range m.replicas {
-		if end := c.slotEnd(r); r.reconf == reconfSent || r.reconf == reconfInProgress && end > c.now.Mono {
+		end := c.slotEnd(r)
+		if r.reconf == reconfSent || (r.reconf == reconfInProgress && end > c.now.Mono) {
 			due = min(due, end)
 		}
 	}
 	return due
 }
 
-// endFailover ends a failover in good order.
-func (c *Core) endFailover(m *master, promotedDown bool) {
-	c.event(event.FailoverEnd, &m.instance, "")
-	c.finishFailover(m, promotedDown)
-}
-
-// finishFailover makes the promoted replica the master that we watch. What has
+// endFailover makes the promoted replica the master that we watch. What has
 // not followed it yet is carried over, to be gone on with.
 //
 // Rule: B-730, E-55, E-56.
-func (c *Core) finishFailover(m *master, promotedDown bool) {
+func (c *Core) endFailover(m *master, promotedDown bool) {
+	c.event(event.FailoverEnd, &m.instance, "")
 	f := &m.failover
 	invariant.That(f.state == stateReconfSlaves && f.promoted != nil, "B-730", "switching %s in state %s", m.name, f.state)
 	invariant.That(m.configEpoch == f.epoch, "S-6", "switching %s in epoch %d, but its config epoch is %d", m.name, f.epoch, m.configEpoch)
@@ -296,9 +309,11 @@ func (c *Core) finishFailover(m *master, promotedDown bool) {
 	if r := m.findReplica(old); demoted && r != nil {
 		r.awaitDemotion(c.now.Mono)
 	}
+	if promotedDown {
+		return // the next failover repoints every replica
+	}
 	for _, was := range replicas {
-		// With a master that is down there is nothing to go on with: its own failover points all anew.
-		if r := m.findReplica(was.addr); r != nil && was.reconf != reconfDone && !was.sdown && !promotedDown {
+		if r := m.findReplica(was.addr); r != nil && was.reconf != reconfDone && !was.sdown {
 			r.left, r.reconf, r.sentAt = true, was.reconf, was.sentAt
 			m.restUntil, m.restFrom = until, old
 		}

@@ -1,6 +1,10 @@
 package sentinel
 
-import "gosentinel/replication"
+import (
+	"slices"
+
+	"gosentinel/replication"
+)
 
 // snapshotFollowers remembers, when m goes SDOWN, which replicas followed it until then.
 //
@@ -17,15 +21,7 @@ func (c *Core) snapshotFollowers(m *master) {
 //
 // Rule: E-54 (d).
 func (c *Core) mayHaveBeenPromoted(m *master) bool {
-	if m.election.votedForOther {
-		return true
-	}
-	for _, r := range m.replicas {
-		if r.unconfirmedPromotion {
-			return true
-		}
-	}
-	return false
+	return m.election.votedForOther || slices.ContainsFunc(m.replicas, func(r *replica) bool { return r.unconfirmedPromotion })
 }
 
 // turnedMaster reports whether r has become a master during m's outage, by INFO that is newer than

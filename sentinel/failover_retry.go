@@ -36,7 +36,11 @@ func (c *Core) noteReconnected(l *link) {
 		if !isNewConnection && !mayBeAwaited {
 			continue
 		}
-		if i.kind != kindMaster && c.retryMaster(i.of) && i.kind == kindReplica && i.sdown && i.of.sdown {
+		if i.kind == kindMaster {
+			continue
+		}
+		postponed := c.retryMaster(i.of)
+		if postponed && i.kind == kindReplica && i.sdown && i.of.sdown {
 			i.of.retry.replicaBackAt = c.now.Mono
 		}
 	}

@@ -34,8 +34,9 @@ func (r *replica) hasToldOwner() bool {
 // Rule: CL-36.
 func (m *master) awaitsNodeAheadOf(best *replica) bool {
 	return m.sdown && slices.ContainsFunc(m.replicas, func(r *replica) bool {
-		return !r.hasToldOwner() && !r.sdown && r.connected() && !r.tried && r.infoAt > m.sdownSince &&
-			r.info.ReplID == best.info.ReplID && r.info.Offset > best.info.Offset
+		isAvailable := !r.sdown && r.connected() && !r.tried
+		isAhead := r.infoAt > m.sdownSince && r.info.ReplID == best.info.ReplID && r.info.Offset > best.info.Offset
+		return !r.hasToldOwner() && isAvailable && isAhead
 	})
 }
 
@@ -137,7 +138,8 @@ func (r *replica) awaitedAfterReset() bool {
 // pollAndAwaitMaster reports whether d depends on the master's own INFO, and requests it if it is too old.
 func (c *Core) pollAndAwaitMaster(m *master, d *decision) bool {
 	electedAt := m.failover.electedAt
-	ordinary := d.Basis == bestcopy.Current && m.role == replication.Master && !(m.failover.kind.isManual() && m.info.Empty)
+	replacesEmptyMaster := m.failover.kind.isManual() && m.info.Empty
+	ordinary := d.Basis == bestcopy.Current && m.role == replication.Master && !replacesEmptyMaster
 	if ordinary || !c.responds(m) || m.infoAt > electedAt || m.shard != nil {
 		return false
 	}
@@ -194,7 +196,7 @@ func (c *Core) selectServer(m *master) {
 	chosen := d.chosen()
 	switch {
 	case c.queryAndAwaitPeerServers(m, d), chosen == nil, !c.ensureInformed(m, d):
-	case chosen.replica == nil && m.infoAt <= m.failover.electedAt:
+	case chosen.replica == nil && m.infoAt <= m.failover.electedAt: // the master is selected, but its INFO is outdated
 	case chosen.replica == nil:
 		c.restoreMaster(m, d)
 		return
@@ -304,7 +306,8 @@ func (c *Core) selectEnd(m *master) time.Duration {
 
 func (c *Core) selectDue(m *master) time.Duration {
 	f := &m.failover
-	return min(c.nextOf(c.selectEnd(m), f.someEnd(), c.anyEnd(m), f.electedAt+selectAny, f.learnedUntil, c.retryEnd(m), m.candidateLimit()), c.leadershipDue(m))
+	waitEnd := c.nextOf(c.selectEnd(m), f.someEnd(), c.anyEnd(m), f.electedAt+selectAny, f.learnedUntil, c.retryEnd(m), m.candidateLimit())
+	return min(waitEnd, c.leadershipDue(m))
 }
 
 // explainRejections logs why no server was selected.

@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"slices"
 	"time"
 
 	"gosentinel/quorum"
@@ -31,17 +32,15 @@ func (c *Core) fixTime(m *master, r *replica) time.Duration {
 		return since + r.patience()
 	}
 	// Writes need replicas, and a later election may have ended the leader's reconfiguration (SY-13).
-	if m.synchronous() && c.syncing(m) < max(m.options.ParallelSyncs, 1) {
+	if m.synchronous() && c.hasSyncSlot(m) {
 		return since + syncRetry
 	}
 	// Before the pacing of a live leader is looked at: there is none to leave alone.
-	if at, ours := c.handover(m); ours {
+	if at, takesOver := c.handover(m); takesOver {
 		return at
 	}
 	wait := m.failoverTimeout
 	paced := m.switched.by != "" && c.now.Mono-m.switched.at < m.failoverTimeout && m.alive(m.switched.by)
-	// A file may set parallel-syncs below 1, and still nobody is to be left behind for ever.
-	slot := c.syncing(m) < max(m.options.ParallelSyncs, 1)
 	// Not while a vote is undecided: its candidate may be promoting just this replica (E-44).
 	undecided := m.ballot.Unfinished(m.configEpoch)
 	// An election that restores a restarted master never produces a new configuration, so the replicas
@@ -49,7 +48,7 @@ func (c *Core) fixTime(m *master, r *replica) time.Duration {
 	if r.restartedWithOtherSource() {
 		undecided = c.awaitsLeader(m)
 	}
-	if slot && c.confirmed(m) && !paced && !undecided {
+	if c.hasSyncSlot(m) && c.confirmed(m) && !paced && !undecided {
 		wait = min(wait, 2*c.params.PublishPeriod)
 	}
 	return since + wait
@@ -69,16 +68,11 @@ func (m *master) leftBehind(r *replica) bool {
 	if r.joinedAt != never && !r.restartedWithOtherSource() {
 		return false
 	}
-	if r.info.Detached() {
+	if r.info.Detached() || slices.ContainsFunc(m.former, r.followsAddr) {
 		return true
 	}
-	for _, a := range m.former {
-		if r.followsAddr(a) {
-			return true
-		}
-	}
-	o := m.followedBy(r)
-	return o != nil && (o.sdown || o.infoAt == never || o.stray())
+	source := m.followedBy(r)
+	return source != nil && (source.sdown || source.infoAt == never || source.stray())
 }
 
 // restartedWithOtherSource reports whether r has neither followed the master nor had a link since it
@@ -104,10 +98,11 @@ func (m *master) followedBy(r *replica) *replica {
 // Rule: R-24, B-523.
 func (c *Core) noteMove(r *replica) {
 	m := r.of
-	if r.followsAddr(m.addr) {
+	follows := r.followsAddr(m.addr)
+	if follows {
 		r.followedAs = r.runID
 	}
-	switch follows := r.followsAddr(m.addr); {
+	switch {
 	case follows == r.follows:
 		return
 	case follows:
@@ -256,18 +251,25 @@ const handoverAfter = 2 * time.Second
 // when. No more replicas at a time than parallel-syncs.
 //
 // Rule: E-59.
-func (c *Core) handover(m *master) (at time.Duration, ours bool) {
+func (c *Core) handover(m *master) (at time.Duration, takesOver bool) {
 	p := m.findPeer(m.switched.by)
-	// By rank, as in an election, so that one of ours takes it up and not all (E-59).
-	if p == nil || c.now.Mono-m.switched.at >= m.failoverTimeout || !(p.sdown || p.dead()) || c.rank(m) > 0 {
+	if p == nil || c.now.Mono-m.switched.at >= m.failoverTimeout {
 		return 0, false
 	}
-	if c.syncing(m) >= max(m.options.ParallelSyncs, 1) {
+	// Only the best-ranked Sentinel takes over, so that together they do not exceed parallel-syncs.
+	if leaderIsGone := p.sdown || p.dead(); !leaderIsGone || c.rank(m) > 0 {
+		return 0, false
+	}
+	if !c.hasSyncSlot(m) {
 		// An INFO of one that synchronises frees the place, and lets the roles be looked at again.
 		return farAway, true
 	}
 	return p.heardAt + handoverAfter, true
 }
+
+// hasSyncSlot reports whether parallel-syncs allows repointing another replica. A file may set it below 1
+// which must not leave replicas on the old master permanently.
+func (c *Core) hasSyncSlot(m *master) bool { return c.syncing(m) < max(m.options.ParallelSyncs, 1) }
 
 // syncing is how many replicas synchronise with the master, or were told to
 // follow it a short while ago and may begin to.
@@ -277,11 +279,12 @@ func (c *Core) syncing(m *master) int {
 	n := 0
 	for _, r := range m.replicas {
 		follows := r.role == replication.Replica && r.followsAddr(m.addr)
-		told := max(r.demotedAt, r.confSince)
+		changedAt := max(r.demotedAt, r.confSince)
 		switch {
 		case r.sdown || follows && r.info.LinkUp:
-		// Who was told a moment ago has not said yet whom it follows, and takes a place as well.
-		case follows && r.info.Syncing, c.now.Mono-r.demotedAt < demoteAgain, follows && c.now.Mono-told <= c.params.SlaveReconfTimeout:
+		case c.now.Mono-r.demotedAt < demoteAgain:
+			n++ // its INFO does not show the command yet
+		case follows && (r.info.Syncing || c.now.Mono-changedAt <= c.params.SlaveReconfTimeout):
 			n++
 		}
 	}

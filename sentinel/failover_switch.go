@@ -28,16 +28,16 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 	c.notePassed(m, addr)
 	replicas := m.takeReplicas()
 	links := map[*replica]*link{}
-	var taken *link
+	var promotedLink *link
 	var promoted replication.Info
 	former := replication.FormerMaster(m.copies.last, m.lastResponse())
 	oldProcess := m.retireProcess(addr)
 	for _, r := range replicas {
 		if r.addr.Same(addr) {
-			if taken != nil {
-				c.discard(taken) // that of another name for the same address
+			if promotedLink != nil {
+				c.discard(promotedLink) // that of another name for the same address
 			}
-			taken = r.link
+			promotedLink = r.link
 			m.takeProcessOf(r)
 			if r.role == replication.Master { // as a replica it reported the old master's history
 				promoted = r.info
@@ -51,7 +51,7 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 	// follow before anything is told.
 	c.changeAddr(&m.instance, addr)
 	c.reindex(m, old)
-	c.becomeMaster(m, taken, &promoted)
+	c.becomeMaster(m, promotedLink, &promoted)
 	m.switched = switched{at: c.now.Mono, wall: status.Moment(c.now.Wall), by: by, count: m.switched.count + 1}
 	if isMissed {
 		m.switched.wall = 0
@@ -113,10 +113,10 @@ func (c *Core) newReplicaFrom(old *replica, l *link) {
 	r.identity, r.record, r.process = old.identity, old.record.Switched(min(now, old.interruptedAt)), old.process
 }
 
-// becomeMaster clears what was known of the old master. taken is the link of
+// becomeMaster clears what was known of the old master. promotedLink is the link of
 // the replica that takes its place, nil if it was not known, and promoted is its
 // INFO as a master, if it has sent any.
-func (c *Core) becomeMaster(m *master, taken *link, promoted *replication.Info) {
+func (c *Core) becomeMaster(m *master, promotedLink *link, promoted *replication.Info) {
 	i := &m.instance
 	m.resetDown()
 	// The name voted for was about the old address. The epoch stays: nobody gets a
@@ -130,10 +130,10 @@ func (c *Core) becomeMaster(m *master, taken *link, promoted *replication.Info) 
 	c.switchCopies(m, promoted)
 	m.lagState.reset()
 	i.helloState.reset()
-	if taken == nil {
+	if promotedLink == nil {
 		c.attachNewLink(i)
 	} else {
-		c.adopt(i, taken)
+		c.adopt(i, promotedLink)
 	}
 	c.touch(i)
 }

@@ -35,7 +35,7 @@ var syncDefects = []defect{
 		{"internal/rules/syncrep/choose.go", "case s.Info.RunID != m.RunID:", "case false:"},
 	}},
 	{name: "sync: a replica that was left behind waits", transcript: "sync-left-behind.txt", shows: `10\.0\.0\.5:6379 slave of 10\.0\.0\.1:`, edits: []edit{
-		{"sentinel/failover_stray.go", "if m.synchronous() && c.syncing(m) <", "if false && c.syncing(m) <"},
+		{"sentinel/failover_stray.go", "if m.synchronous() && c.hasSyncSlot(m)", "if false && c.hasSyncSlot(m)"},
 	}},
 	{name: "sync: a stale connection keeps a restarted replica out", transcript: "sync-rejoin.txt", shows: `10\.0\.0\.3:6379 slave of 127\.0\.0\.1:1`, edits: []edit{
 		{"sentinel/failover_stray.go", " && !m.awaitsRole(&r.info)", ""},
