@@ -26,7 +26,7 @@ const (
 	// historyDelay postpones the write of a changed history. It changes during a failover, when
 	// it would delay the writes of votes and records.
 	historyDelay = time.Second
-	// persistencePeriod is how often a server without an append-only file is asked for its save setting.
+	// persistencePeriod is how often a server without an append-only file is queried for its save setting.
 	persistencePeriod = time.Minute
 )
 
@@ -35,11 +35,11 @@ type copyMemory struct {
 	history  bestcopy.History
 	last     replication.Process // the master's state, before any pending restart
 	first    replication.Process // its state when it was first seen after that restart
-	progress bestcopy.Progress
-	servedAt time.Duration // its last PONG as a master that has loaded its data
-	keysAt   time.Duration // when the group last had about the saved number of keys
-	saveAt   time.Duration // when the changed history is written; 0 = it is unchanged
-	saveSeq  Seq           // any write with a higher number includes the change
+	progress bestcopy.Progress   // the latest offset of its data that any server has reported
+	servedAt time.Duration       // its last PONG as a master that has loaded its data
+	keysAt   time.Duration       // when the group last had about the saved number of keys
+	saveAt   time.Duration       // when the changed history is written; 0 = it is unchanged
+	saveSeq  Seq                 // any write with a higher number includes the change
 
 	hasLoss    bool          // the master has lacked data since its last restart
 	lossText   string        // what it has lacked
@@ -59,13 +59,13 @@ type copyMemory struct {
 
 // review holds the results of the latest reviewCopies.
 type review struct {
-	unfit, comparing bool
+	unfit, comparing bool          // the master counts as down because of its data; a comparison is pending
 	waiting          bool          // a missing server has been awaited in this outage
 	reviewAt         time.Duration // when it must be repeated without an input; 0 = never
-	waitLogged       bool
+	waitLogged       bool          // logWait has logged this deadline and reason
 	loggedDeadline   time.Duration
 	loggedReason     string
-	risks            []promotionRisk
+	risks            []promotionRisk // what each recent promotion may have lost
 }
 
 // process is what is known about the server process at an address. It outlasts a change of master.
@@ -77,16 +77,16 @@ type process struct {
 	servingSince time.Duration // since when it has served its data
 	// unchecked says that it started recently, and that its data has not been confirmed since.
 	unchecked  bool
-	wasReplica bool
+	wasReplica bool   // it has been a replica, so a master role comes from a promotion
 	replID     string // in its previous INFO
 	sawOutage  bool   // it has responded while the master was ODOWN
 	// hasGroupData says that its data does not come from a restart that only maintenance has let pass.
 	hasGroupData bool
 
 	persistenceAt      time.Duration // when its save setting was last queried; 0 = never
-	persistenceDenied  bool
-	savesSnapshots     bool   // its save setting is not empty
-	persistenceAskedOn LinkID // the connection on which the reply is outstanding; 0 = none
+	persistenceDenied  bool          // it has refused that query
+	savesSnapshots     bool          // its save setting is not empty
+	persistenceAskedOn LinkID        // the connection on which the reply is outstanding; 0 = none
 
 	fitness    fitness
 	doubt      copyDoubt
@@ -110,7 +110,9 @@ func (i *instance) reportedOnThisConnection() bool {
 	return i.connected() && i.infoAt >= i.link.cmd.triedAt
 }
 
-// observeProcess notes from i's latest INFO whether it has restarted.
+// observeProcess updates what is known about i's process from its latest INFO: whether it has restarted, and whether
+// its data can be trusted again. A restarted server may have lost data, so it stays unchecked until it is in sync or
+// has been compared with the others.
 func (c *Core) observeProcess(i *instance) {
 	p, in, m, now := &i.process, &i.info, i.of, c.now.Mono
 	if in.RunID != p.runID {
@@ -181,7 +183,8 @@ func (r *replica) waitedForMaster() bool {
 	return r.process.startedAt+uptimeResolution <= r.of.process.startedAt
 }
 
-// mayHaveRestarted judges a process that this Sentinel sees for the first time.
+// mayHaveRestarted reports whether a process that this Sentinel sees for the first time must be treated as restarted.
+// There is no earlier run ID in memory, so it uses the saved one or indirect signs.
 func (i *instance) mayHaveRestarted() bool {
 	in, m := &i.info, i.of
 	saved := m.copies.history.RunID
@@ -267,7 +270,8 @@ func (c *Core) observeProgress(m *master, i *instance) {
 	}
 }
 
-// observeKeys keeps the saved key count within a factor of two. Only an accepted master can lower it.
+// observeKeys keeps the saved key count within a factor of two of the real one, which limits writes of the file. Only
+// an accepted master can lower it, because any other server may have lost keys.
 func (c *Core) observeKeys(m *master, i *instance) {
 	memory, keys := &m.copies, i.info.Keys
 	saved := memory.history.Keys
@@ -287,7 +291,8 @@ func (c *Core) observeKeys(m *master, i *instance) {
 	}
 }
 
-// observeReplica adds the INFO that has just been read to r's record.
+// observeReplica adds r's latest INFO to its replication record. It also queries the master if that INFO suggests
+// that the master has changed.
 func (c *Core) observeReplica(r *replica) {
 	m, synced, wasLinked := r.of, r.record.SyncedID, r.record.LinkedSince(c.now.Mono)
 	r.record.Observe(replication.Observation{
@@ -338,7 +343,7 @@ func (c *Core) checkPersistence(i *instance) {
 	askedRecently := p.persistenceAt != 0 && c.now.Mono < p.persistenceAt+persistencePeriod
 	switch {
 	case i.isNode() || m.shard != nil:
-	// Each denial adds to ACL LOG, so a process that has refused is not asked again.
+	// Each denial adds to ACL LOG, so a process that has refused is not queried again.
 	case i.showsPersistence() || p.persistenceDenied:
 		c.setVolatile(i, false)
 	case askedRecently && !replyLost:
@@ -353,9 +358,12 @@ func (c *Core) checkPersistence(i *instance) {
 	}
 }
 
-// showsPersistence includes a supervised server that is about to enable its append-only file.
+// showsPersistence reports whether i's INFO shows that it keeps data on disk. That includes a supervised server that
+// is about to enable its append-only file.
 func (i *instance) showsPersistence() bool { return i.info.Persists || membership.Preparing(&i.info) }
 
+// persistenceReply handles the reply to CONFIG GET save. A server that refuses the query is assumed to be persistent,
+// so a failover still waits for its data.
 func (c *Core) persistenceReply(i *instance, v resp.Value) {
 	fields := v.Unfold().Elems
 	i.process.persistenceAskedOn = 0
@@ -365,6 +373,8 @@ func (c *Core) persistenceReply(i *instance, v resp.Value) {
 	c.setVolatile(i, len(fields) == 2 && fields[1].Str == "" && !i.info.Persists)
 }
 
+// setVolatile records in the saved history whether i loses its data in a restart. If the list is full, it first drops
+// the servers that have left the group.
 func (c *Core) setVolatile(i *instance, volatile bool) {
 	m, history := i.of, &i.of.copies.history
 	if !volatile && len(history.Volatile) == 0 {
@@ -405,8 +415,8 @@ func (c *Core) saveHistory(m *master) {
 	}
 }
 
-// loadHistory takes the saved history. It is only evidence, so an unusable one does not prevent
-// startup. One of another master was left by a rollback or by an edit of the monitor line.
+// loadHistory restores the saved history. It is only evidence, so an unusable one does not prevent startup. A history
+// of another address is ignored: it was left by a rollback or by an edit of the monitor line.
 func (c *Core) loadHistory(m *master) {
 	history, address, err := bestcopy.ParseHistory(m.options.DataHistory)
 	m.options.DataHistory = ""
@@ -458,8 +468,9 @@ func (c *Core) observeGroupData(i *instance) {
 	}
 }
 
-// distrustRestartsSince is for a Sentinel that learns of maintenance late. It may have accepted a
-// restart that its peers did not protect the data from.
+// distrustRestartsSince handles maintenance that this Sentinel learns of late. stamp is its start, in Unix
+// milliseconds. If the master has restarted since, this Sentinel may have accepted data that no failover protected,
+// so it no longer assumes that any server has the group's data.
 func (c *Core) distrustRestartsSince(m *master, stamp int64) {
 	began := c.now.Mono - time.Duration(max(c.now.Wall-stamp, 0))*time.Millisecond
 	if m.process.startedAt > began {

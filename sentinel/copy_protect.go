@@ -27,7 +27,8 @@ type shutdownState struct {
 	reattaching int  // replies that the shutdown waits for (D-15)
 }
 
-// protect detaches the servers through which the best copy could be overwritten.
+// protect detaches the servers through which the best copy could be overwritten. Unless that is urgent, it does so
+// only if the master is unfit or the failover has stalled, so an ordinary failover detaches nothing.
 func (c *Core) protect(m *master, d *decision) {
 	stalled := m.odown && (d.Action == bestcopy.Wait || c.now.Mono >= m.odownSince+protectAfter)
 	servers := d.Urgent
@@ -44,6 +45,7 @@ func (c *Core) protect(m *master, d *decision) {
 	}
 }
 
+// detach points i to port 0. purpose completes the log message.
 func (c *Core) detach(i *instance, level event.Level, purpose string) {
 	c.logLine(level, fmt.Sprintf("Detaching %s from replication until the failover is decided, so that %s", i.describe(c), purpose))
 	c.sendNow(&i.link.cmd, pending{is: sendRest, inst: i}, replication.Detach(i.of.rename))

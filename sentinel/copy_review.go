@@ -44,7 +44,7 @@ func (c *Core) reviewCopies(m *master) {
 	awaited := (d.Action == bestcopy.Wait && d.Reason != "") || c.now.Mono < m.retry.until
 	if awaited && !memory.waiting {
 		memory.waiting = true
-		c.touch(m.link) // it is dialled more often
+		c.touch(m.link) // the master is dialed more often during the wait
 	}
 	memory.comparing = d.Comparing
 	// A broken connection to the master or to the better copy does not make the master fit, nor
@@ -64,7 +64,7 @@ func (c *Core) reviewCopies(m *master) {
 	memory.reviewAt = c.nextOf(d.Deadline, m.odownSince+protectAfter)
 }
 
-// recordLoss logs what a restarted master lacks, and follows whether the peers agree.
+// recordLoss logs what a restarted master lacks, and then tracks whether the peers agree on the loss.
 func (c *Core) recordLoss(m *master, d *decision) {
 	memory := &m.copies
 	switch {
@@ -109,7 +109,8 @@ func (c *Core) lossFinding(m *master) string {
 	return memory.lossText
 }
 
-// inDoubt reports whether a review can have any result. It spares a healthy group the table.
+// inDoubt reports whether reviewCopies can have anything to do. It saves building the decision table for a healthy
+// group.
 func (m *master) inDoubt() bool {
 	serves := m.connected() && !m.sdown && m.role != replication.Replica && !m.info.Loading
 	return !serves || m.copies.history.Pending > 0 || slices.ContainsFunc(m.replicas, func(r *replica) bool {
@@ -125,7 +126,8 @@ func (m *master) copiesDue() time.Duration {
 	return min(cmp.Or(m.copies.saveAt, farAway), cmp.Or(m.copies.reviewAt, farAway))
 }
 
-// acceptRestart makes the restarted master's data the group's data.
+// acceptRestart makes the restarted master's data the group's data. Later comparisons use it as the reference, and
+// replicas may copy it.
 func (c *Core) acceptRestart(m *master) {
 	memory := &m.copies
 	if memory.unfit {
@@ -201,8 +203,8 @@ func (c *Core) awaitsRestartCheck(m *master) bool {
 	return seenBefore && !m.reportedOnThisConnection() || m.process.unchecked || m.copies.comparing
 }
 
-// masterQueryReply notes that the master has replied to a peer's PING with an error. A Sentinel that
-// is partitioned from it would otherwise take it for missing.
+// masterQueryReply reads from p's reply to SENTINEL MASTER whether the master has replied to p's PING with an error.
+// That shows that it is running. A Sentinel that is partitioned from it would otherwise treat it as missing.
 //
 // Rule: D-8.
 func (c *Core) masterQueryReply(p *peer, v resp.Value) {
@@ -222,6 +224,8 @@ func (m *master) forgetRisk(addr replication.Addr) {
 	m.copies.risks = slices.DeleteFunc(m.copies.risks, func(r promotionRisk) bool { return r.addr.Same(addr) })
 }
 
+// noteRisk remembers what promoting the server at addr may lose. recordRisk reports that as lost writes once the
+// server is the master.
 func (m *master) noteRisk(addr replication.Addr, text string) {
 	m.forgetRisk(addr)
 	m.copies.risks = append(m.copies.risks, promotionRisk{addr, text})

@@ -11,92 +11,93 @@ import (
 	"gosentinel/sentinel/event"
 )
 
-// failoverState is how far a failover has come.
+// failoverState is the phase of a failover attempt. An attempt only moves forward, except that it may return to the
+// selection.
 //
 // Rule: behaviour.md 7.1.
 type failoverState uint8
 
 const (
-	stateNone failoverState = iota
-	stateWaitStart
+	stateNone      failoverState = iota
+	stateWaitStart               // waits for the election
 	stateSelectSlave
-	stateSendNoOne // never outlives a step, see Check
+	stateSendNoOne // never outlasts a step, which Check asserts
 	stateWaitPromotion
 	stateReconfSlaves
 	stateUpdateConfig
 )
 
-// String is the text of the status replies.
+// String is the name of the state in Redis Sentinel's replies.
 func (s failoverState) String() string {
 	return [...]string{"none", "wait_start", "select_slave", "send_slaveof_noone",
 		"wait_promotion", "reconf_slaves", "update_config"}[s]
 }
 
-// failover is one attempt to fail a master over. The zero value is none.
+// failover is this Sentinel's attempt to fail a master over. The zero value means that none is in progress.
 type failover struct {
 	state      failoverState
-	epoch      quorum.Epoch  // failover_epoch
-	startedAt  time.Duration // failover_start
-	stateSince time.Duration // state_change
+	epoch      quorum.Epoch  // the epoch of its election, and of the configuration that it creates
+	startedAt  time.Duration // when the election started
+	stateSince time.Duration // when state last changed
 	candidacy
 
 	kind   failoverKind
-	want   failoverRequest // what was asked for, if it is by hand
-	forced bool            // it goes on without the votes (E-63)
-	epochs int             // further epochs that one by hand has taken (E-62)
+	want   failoverRequest // the options of a manual failover
+	forced bool            // a manual failover that continues without enough votes (E-63)
+	epochs int             // how many additional epochs a manual failover has used (E-62)
 
 	electedAt time.Duration
-	promoted  *replica
+	promoted  *replica      // the selected replica; nil before and during a selection
 	awaited   *replica      // the best candidate, until it replies during this selection (E-48)
 	sentAt    time.Duration // when SLAVEOF NO ONE was last sent
-	polls     int           // INFO replies since, + 1
+	polls     int           // INFO replies since then, which lengthen the polling interval
 	retries   int           // promotions that were lost and repeated (E-53)
-	sentOne   bool          // SLAVEOF NO ONE has been sent to somebody
-	demoted   bool          // the old master was told to follow the new one (E-57)
+	sentOne   bool          // some server may become a master through this attempt
+	demoted   bool          // the old master has been sent its demotion (E-57)
 
-	learnedUntil time.Duration // until when a replica that a peer has named may take to reply (D-16)
+	learnedUntil time.Duration // the end of the wait for replicas that a peer has just named (D-16)
 
 	upstreamFailed bool // the server that the master replicates from could not be queried (E-81)
 	loggedUpstream bool // the log says why that server is not adopted
 
-	again     bool          // the transaction was refused: SLAVEOF NO ONE is to be sent alone (E-52)
-	refused   string        // the error that SLAVEOF NO ONE alone was answered with …
-	refusedAt time.Duration // … and when that was sent
+	again     bool          // the transaction was refused, so SLAVEOF NO ONE must be sent alone (E-52)
+	refused   string        // the error reply to that command; "" = none
+	refusedAt time.Duration // when the refused command was sent
 
 	shardAttempt
-	handing     handingOver // how far its master has come that was asked to hand over
+	handing     handingOver // the progress of a coordinated failover
 	demoteLater bool        // the old master is demoted once a majority has the record
-	sync        syncAttempt // what the leader has found out in synchronous mode
+	sync        syncAttempt // the leader's findings in synchronous mode
 	catchUp     catchUp     // the wait for the candidate of a planned failover (G-27)
 }
 
-// wantsVotes reports whether this attempt needs votes, or fresh ones.
+// wantsVotes reports whether this attempt sends vote requests. A leader repeats them until its promotion is
+// confirmed, because they keep the voters from electing another leader.
 //
 // Rule: E-17.
 func (f *failover) wantsVotes() bool {
 	return f.state >= stateWaitStart && f.state <= stateWaitPromotion
 }
 
-// promotedConfig is the configuration that our last promotion made.
+// promotedConfig identifies the configuration that this Sentinel's last promotion created.
 type promotedConfig struct {
 	epoch quorum.Epoch
-	seq   Seq // its write
+	seq   Seq // the write that saves it
 	at    time.Duration
 }
 
-// promotionUnpublished reports whether nobody knows yet of the configuration that we made,
-// since it is being written: voters that became free now would stand themselves.
-// They are asked again until then, even if the switch is done here.
+// promotionUnpublished reports whether the configuration of this Sentinel's promotion is still being written, so that
+// no peer knows of it. Voters whose lock expired now would start another election. The leader therefore repeats its
+// vote requests until the write completes, even if it has already switched locally.
 //
 // Rule: E-17, E-40, L-6.
 func (c *Core) promotionUnpublished(m *master) bool {
 	return m.lastPromotion.seq > c.durableSeq && m.lastPromotion.epoch == m.configEpoch && m.lastPromotion.epoch == m.ballot.Epoch
 }
 
-// stepFailover takes the steps that are due.
+// stepFailover advances m's failover as far as it can in this step.
 func (c *Core) stepFailover(m *master) {
 	f := &m.failover
-	// Nothing irreversible has been done yet, and the outage is over.
 	if c.recovered(m) {
 		c.spare(m)
 		return
@@ -104,7 +105,7 @@ func (c *Core) stepFailover(m *master) {
 	if f.state == stateSelectSlave {
 		c.stepSelection(m)
 	}
-	// The states follow each other within one step where nothing is waited for.
+	// These are not alternatives: an attempt passes through several states in one step if none has to wait.
 	if f.state == stateSendNoOne {
 		c.sendNoOne(m)
 	}
@@ -163,15 +164,15 @@ func (c *Core) failoverDue(m *master) time.Duration {
 	return farAway
 }
 
-// enter moves the failover of m on.
+// enter moves m's attempt to state s.
 func (c *Core) enter(m *master, s failoverState) {
 	invariant.That(m.failover.state != stateNone, "B-701", "entering state %s without a failover in progress", s)
 	invariant.That(s > m.failover.state || s == stateSelectSlave, "B-701", "invalid failover transition from %s to %s", m.failover.state, s)
 	m.failover.state, m.failover.stateSince = s, c.now.Mono
-	m.eachInstance(func(i *instance) { c.touch(i) }) // how often they are asked for INFO changes
+	m.eachInstance(func(i *instance) { c.touch(i) }) // their INFO period depends on the state
 }
 
-// elected makes us the leader of the failover epoch.
+// elected makes this Sentinel the leader of the attempt's epoch, and starts the selection.
 //
 // Rule: B-710, S-3, S-4.
 func (c *Core) elected(m *master) {
@@ -179,7 +180,7 @@ func (c *Core) elected(m *master) {
 	invariant.That(f.state == stateWaitStart, "B-710", "elected in state %s", f.state)
 	invariant.That(c.ownVoteCounts(m), "S-3", "leader in epoch %d before its own vote is on disk", f.epoch)
 	invariant.That(f.forced || m.votes() >= m.need(), "S-4", "leader in epoch %d with %d of the %d votes needed", f.epoch, m.votes(), m.need())
-	// Silence is waited for longer after each lost election; this one is won.
+	// Each lost election lengthens the wait for unresponsive voters. A win resets it.
 	m.election.noteWon()
 	f.electedAt = c.now.Mono
 	c.counts.ElectionsWon++
@@ -203,40 +204,41 @@ func (c *Core) elected(m *master) {
 	c.touch(&m.node)
 }
 
-// leadership is whether we may take the next irreversible step.
+// leadership says whether this Sentinel may take the next irreversible step.
 type leadership uint8
 
 const (
-	leads      leadership = iota
-	waits                 // not now: votes are being renewed
-	superseded            // never in this attempt
-	expired               // out of time
+	leads      leadership = iota // it may
+	waits                        // not yet: its votes are stale or its disk is stalled
+	superseded                   // another leader or configuration has replaced this attempt
+	expired                      // its votes were not renewed before the voters' locks ended
 )
 
-// mayPromote re-checks, before each SLAVEOF NO ONE, that we still lead.
+// mayPromote checks that this Sentinel is still the leader. It runs before each promotion, because a stall or a
+// partition since the election may have let the voters elect another one.
 //
 // Rule: E-34, E-42, E-60, E-64.
 func (c *Core) mayPromote(m *master) leadership {
 	f := &m.failover
-	// First, and by force too: nobody would follow a configuration that is older than theirs (E-60).
+	// This applies to a forced failover too: peers ignore a configuration that is not newer than theirs (E-60).
 	if f.epoch <= m.configEpoch {
 		return superseded
 	}
 	if c.disk.Stalled {
-		return waits // what came of it could not be told to anybody
+		return waits // the new configuration could not be saved, and so not announced
 	}
 	if m.ballot.Epoch != f.epoch || m.ballot.Vote != c.self() {
-		return superseded // we have voted since: the other may promote, and with our vote
+		return superseded // this Sentinel has voted again, and that candidate may promote a replica
 	}
-	// Whoever asked for it by hand has taken the decision that votes are for.
+	// In a forced failover, the operator's decision replaces the votes.
 	if f.forced {
 		return leads
 	}
 	if c.freshVotes(m) >= m.need() {
 		return leads
 	}
-	// Votes that are stale are asked for again: only when so many have gone to
-	// another that the rest cannot suffice is it over.
+	// Stale votes are requested again. The attempt is lost only if so many voters have chosen another candidate that
+	// the rest cannot suffice.
 	lost := 0
 	for _, p := range m.peers {
 		if p.voteReply.kind == quorum.VoteForOther {
@@ -246,14 +248,14 @@ func (c *Core) mayPromote(m *master) leadership {
 	switch {
 	case m.voters()-lost < m.need():
 		return superseded
-	// Voters of ours are free from then on, however often they are asked (E-11).
+	// From then on, a repeated request no longer extends a voter's lock (E-11).
 	case c.now.Mono >= c.leadershipEnd(m):
 		return expired
 	}
 	return waits
 }
 
-// leadershipEnd is when a leader that has no fresh votes is out of time.
+// leadershipEnd is when a leader without fresh votes must abort.
 func (c *Core) leadershipEnd(m *master) time.Duration {
 	return m.ballot.CastAt() + m.timing(c).Limit() + 1
 }
@@ -262,12 +264,13 @@ func (c *Core) leadershipEnd(m *master) time.Duration {
 func (c *Core) leadershipDue(m *master) time.Duration {
 	due := c.leadershipEnd(m)
 	if due <= c.now.Mono {
-		return c.now.Mono + tickEvery // a sick disk
+		return c.now.Mono + tickEvery // only a stalled disk keeps the attempt past that time
 	}
 	return due
 }
 
-// confirmLeadOrAbort acts on mayPromote and reports whether to go on.
+// confirmLeadOrAbort reports whether this Sentinel may promote now. If it never may in this attempt, it aborts the
+// attempt, so after false the caller must not assume that one is in progress.
 func (c *Core) confirmLeadOrAbort(m *master) bool {
 	switch c.mayPromote(m) {
 	case leads:
@@ -275,7 +278,7 @@ func (c *Core) confirmLeadOrAbort(m *master) bool {
 	case superseded:
 		c.event(event.FailoverAbortNotElected, &m.instance, "")
 		c.endAttempt(m)
-		// Another was first. That is no failure of ours, and costs no pause and no rank.
+		// Losing to another leader is not a failure, so it causes no backoff and does not lower this Sentinel's rank.
 		m.election.pauseBriefly(c.now.Mono)
 	case expired:
 		c.outOfTime(m)
@@ -283,7 +286,8 @@ func (c *Core) confirmLeadOrAbort(m *master) bool {
 	return false
 }
 
-// outOfTime ends an attempt that had its votes and did not use them in time.
+// outOfTime aborts an attempt whose votes expired before it used them. That counts as a failure, so a peer goes first
+// in the next election.
 //
 // Rule: E-34.
 func (c *Core) outOfTime(m *master) {
@@ -293,8 +297,8 @@ func (c *Core) outOfTime(m *master) {
 	m.election.pauseBriefly(c.now.Mono + time.Second)
 }
 
-// A master that answers now and then, each time just before it would be replaced,
-// is spared so often within two failover-timeouts, and then replaced.
+// sparedMost is how many attempts a recovery of the master may abort within two failover timeouts. Without a limit, a
+// flapping master that always replies just in time would never be replaced.
 const sparedMost = 3
 
 // mayBeSpared reports whether the attempt ends if m replies again before the next promotion.
@@ -310,7 +314,8 @@ func (m *master) mayBeSpared() bool {
 	return !f.sentOne || !m.synchronous()
 }
 
-// recovered reports whether the master has replied again while the leader is selecting a replica.
+// recovered reports whether the attempt must be aborted because the master has replied again during the selection.
+// Replacing a working master would lose its latest writes.
 //
 // Rule: E-34.
 func (c *Core) recovered(m *master) bool {
@@ -325,8 +330,8 @@ func (c *Core) recovered(m *master) bool {
 	return e.spared < sparedMost || c.now.Mono > e.sparedAt+m.timing(c).AttemptGap()
 }
 
-// spare gives an attempt up because its master has recovered. The outage is
-// over: the next one begins as if there had been none.
+// spare aborts an attempt because its master has recovered. That is not a failure, so the next outage starts without
+// a backoff.
 //
 // Rule: E-34.
 func (c *Core) spare(m *master) {
@@ -335,11 +340,11 @@ func (c *Core) spare(m *master) {
 	c.event(event.FailoverAbortNotElected, &m.instance, "")
 	c.withdrawPromotions(m)
 	c.endAttempt(m)
-	// The span counts from the first of the three, so that a master that flaps is replaced in it.
+	// This counts toward sparedMost.
 	c.noteRecovery(m)
 }
 
-// choose marks r for promotion.
+// choose selects r for promotion. sendNoOne follows in the same step.
 //
 // Rule: B-711.
 func (c *Core) choose(m *master, r *replica) {
@@ -356,21 +361,20 @@ func (c *Core) choose(m *master, r *replica) {
 	c.touch(&m.node)
 }
 
-// sendNoOne promotes the chosen replica, with the look at its INFO in the same
-// breath.
+// sendNoOne sends the selected replica its promotion, in the form that the attempt needs. INFO follows in the same
+// packet, so the confirmation takes no extra round trip.
 //
 // Rule: B-712, B-713, E-34, E-52, W-3.
 func (c *Core) sendNoOne(m *master) {
 	f := &m.failover
 	r := f.promoted
-	// The choice was made in this step, but an order needs a connection: who has
-	// none now may have it again when the others have been tried.
+	// A promotion needs a connection. The replica may be selected again if it reconnects.
 	if !r.connected() || r.sdown {
 		c.tryNext(m, "the connection to it was lost")
 		return
 	}
 	if f.kind.coordinates() && r.role == replication.Master {
-		f.kind = byHand // it has taken over already: that is only to be settled
+		f.kind = byHand // the switchover has already happened, and only needs to be announced
 	}
 	if f.kind.coordinates() && (m.sdown || !m.connected()) {
 		c.giveUpHandover(m, "the master is unreachable", false)
@@ -379,7 +383,7 @@ func (c *Core) sendNoOne(m *master) {
 	if !c.confirmLeadOrAbort(m) {
 		return
 	}
-	// A node has been promoted by its cluster: only the proof by a second INFO is left (E-82, E-83).
+	// A cluster node that is a master has been promoted by its cluster, and only INFO must confirm that (E-82, E-83).
 	switch {
 	case m.shard != nil && r.role != replication.Master:
 		if !c.orderNode(m, r) {
@@ -395,8 +399,7 @@ func (c *Core) sendNoOne(m *master) {
 	f.sentAt, f.polls = c.now.Mono, 0
 	f.again, f.refused = false, ""
 	r.promotionSent = sentPromotion{at: c.now.Mono, on: r.link.cmd.id, runID: r.runID}
-	// An INFO that is under way was asked for before the order, and proves nothing: one behind it
-	// does.
+	// An INFO in flight was requested before the promotion and cannot confirm it, so another one is sent.
 	r.infoPoll.stopWaiting()
 	r.infoPoll.request()
 	c.touch(&r.instance)
@@ -404,9 +407,9 @@ func (c *Core) sendNoOne(m *master) {
 	c.event(event.FailoverStateWaitPromotion, &r.instance, "")
 }
 
-// considerPromotion ends the wait when the chosen replica's INFO, asked for
-// after the SLAVEOF, says that it is a master, whatever was answered to that;
-// or that it is none, behind a refusal.
+// considerPromotion checks an INFO reply of r, requested at askedAt, for the outcome of its promotion. Only INFO that
+// was requested after the promotion counts. The master role confirms it, whatever the reply to SLAVEOF was. The
+// replica role means failure only after a refusal; otherwise watchPromotion decides how long to wait.
 //
 // Rule: B-530, E-52, E-53, E-60, S-6, G-19.
 func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
@@ -418,8 +421,7 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 	if r.promotionSent.repliedAt == 0 {
 		r.promotionSent.repliedAt = c.now.Mono
 	}
-	// A refusal alone proves nothing, and neither does INFO that was asked for before
-	// it: both together end the wait.
+	// A refused command does not prove the role, and neither does INFO that was requested before it.
 	if r.role != replication.Master {
 		switch {
 		case f.refused == "" || askedAt < f.refusedAt:
@@ -430,11 +432,12 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 		}
 		return
 	}
-	// A node that was reset says master, too: CLUSTER NODES, which comes behind INFO, tells who owns the slots (CL-35).
+	// A node that was reset also reports the master role. CLUSTER NODES, which follows INFO, shows whether it owns
+	// the slots (CL-35).
 	if m.shard != nil && !m.ownsShard(r) {
 		return
 	}
-	// A configuration as new was heard of meanwhile, which others follow by now (E-60).
+	// A peer has meanwhile announced a configuration that is at least as new, so this one would be ignored (E-60).
 	if f.epoch <= m.configEpoch {
 		c.endAttempt(m)
 		return
@@ -452,7 +455,7 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 	}
 	if f.kind.coordinates() || f.handing.saving {
 		c.logLine(event.LevelNotice, fmt.Sprintf("Coordinated failover of '%s': switchover completed in %d ms", m.name, ms(c.now.Mono-f.handing.since)))
-		m.assumeHandoverEnded() // there is nothing to be ended before it is told to follow (G-35)
+		m.assumeHandoverEnded() // its demotion needs no FAILOVER ABORT (G-35)
 	}
 	c.announcePromotion(m, r)
 }
@@ -472,8 +475,7 @@ func (c *Core) announcePromotion(m *master, r *replica) {
 		c.recordPromotion(m, &r.instance, f.sync)
 	}
 	m.lastPromotion = promotedConfig{f.epoch, c.seq, c.now.Mono}
-	// From here on the promotion is told, but each word of it waits for the write.
-	c.awaitWrite(m) // what the voters are asked, and when, is another matter once it is on disk
+	c.awaitWrite(m) // the vote requests stop once the configuration is on disk
 	c.publishView(m)
 	c.event(event.PromotedSlave, &r.instance, "")
 	c.simulateCrash(afterPromotion)
@@ -485,9 +487,9 @@ func (c *Core) announcePromotion(m *master, r *replica) {
 	c.touch(&m.node)
 }
 
-// demoteOld turns the old master into a replica of the new one at once. Where it
-// is down the order lies in wait on its connection: a process that only hung reads
-// it first when it goes on.
+// demoteOld makes the old master a replica of the new one without waiting for a parallel-syncs slot, because it may
+// still accept writes. If it is down, the command waits on its connection, so a process that was only stalled reads
+// it as soon as it resumes.
 //
 // Rule: E-57, W-13, R-17, G-51.
 func (c *Core) demoteOld(m *master) {
@@ -502,7 +504,8 @@ func (c *Core) demoteOld(m *master) {
 	unpause := f.handing.paused || f.kind.adopts()
 	f.handing.paused = false
 	c.endAck(m)
-	// Without a connection considerRole does it when it is back (E-57).
+	// Without a connection, considerRole demotes it when it returns (E-57). A cluster node demotes itself. In
+	// synchronous mode, INFO must first show which process is connected.
 	unidentified := m.synchronous() && !m.reportedOnThisConnection()
 	if m.link.cmd.state == connClosed || m.isNode() || unidentified {
 		return

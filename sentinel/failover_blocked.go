@@ -62,7 +62,7 @@ func (c *Core) listAndAwaitBlockedClients(m *master) bool {
 	return !b.decided
 }
 
-// clientListReply takes the reply of m to CLIENT LIST.
+// clientListReply selects the clients to disconnect from m's reply to CLIENT LIST.
 func (c *Core) clientListReply(m *master, v resp.Value) {
 	h := &m.failover.handing
 	if !m.failover.awaitsHandover() || h.blocked.listedOn == 0 {

@@ -32,7 +32,7 @@ func (c *Core) queryCandidate(m *master, r *replica) {
 	}
 }
 
-// candidateLimit is when the leader stops waiting for a candidate, as it does for a promotion (E-53).
+// candidateLimit is when the leader stops waiting for a candidate's reply. It waits as long for a promotion (E-53).
 func (m *master) candidateLimit() time.Duration {
 	return m.failover.electedAt + m.failoverTimeout + 1
 }

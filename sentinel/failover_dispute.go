@@ -8,9 +8,9 @@ import (
 	"gosentinel/sentinel/internal/problems"
 )
 
-// hearDispute notes a peer that announces another address with our config
-// epoch. When it still does so a publish period later, the dispute is to be
-// settled by an election.
+// hearDispute handles a hello in which p announces another master in this Sentinel's config epoch. Neither
+// configuration can replace the other, so if the conflict lasts for a publish period, an election must settle it in a
+// new epoch.
 //
 // Rule: E-80, S-7.
 func (c *Core) hearDispute(m *master, p *peer) {
@@ -19,12 +19,12 @@ func (c *Core) hearDispute(m *master, p *peer) {
 	}
 	announced := replication.Join(p.said.addr.Shown(c.announceHostnames), p.said.addr.Port)
 	if m.configEpoch == 0 {
-		// Configured differently by hand: nobody can know who is right.
+		// No failover has happened, so the configuration files differ. Only an operator knows which is right.
 		c.complain(p.link, problems.Address, m.name, "announces %s as the master, but this Sentinel has a different address and both have config epoch 0. Correct the sentinel monitor line on one of them",
 			announced)
 		return
 	}
-	// One hello may have been under way while its sender, or we, switched.
+	// A single hello may have been in flight while one of the two Sentinels switched.
 	if p.disputeAt == never {
 		p.disputeAt = c.now.Mono
 		c.logLine(event.LevelWarning, fmt.Sprintf("%s announces a conflicting master %s for config epoch %d", p.describe(c), announced, m.configEpoch))
@@ -36,7 +36,7 @@ func (c *Core) hearDispute(m *master, p *peer) {
 	}
 }
 
-// stillDisputed reports whether some peer disputes our configuration.
+// stillDisputed reports whether a peer still announces another master in this Sentinel's config epoch.
 func (m *master) stillDisputed() bool {
 	for _, p := range m.peers {
 		if p.disputeAt != never && !p.mute() && p.said.epoch == m.configEpoch && !p.said.addr.Same(m.addr) {
@@ -46,10 +46,8 @@ func (m *master) stillDisputed() bool {
 	return false
 }
 
-// resolveDispute ends an election won for a repair: the address that most
-// voters announce, among those that report to be masters, becomes that of the
-// epoch won. If all that are announced report to be none, it is chosen among
-// them: Sentinels that agree can fail over from there. Nobody is promoted.
+// resolveDispute ends an attempt that was elected to settle a dispute. It announces the address that bestClaim
+// selects in the new epoch, which every peer then accepts. No server is promoted.
 //
 // Rule: E-80.
 // Departs: ADR 0002.
@@ -59,7 +57,7 @@ func (c *Core) resolveDispute(m *master) {
 	case awaited && c.now.Mono < c.selectEnd(m):
 		return
 	case best == nil || !c.confirmLeadOrAbort(m):
-		// Where we lead no more, proceed has ended the attempt, and told why.
+		// confirmLeadOrAbort may already have ended the attempt and published the reason.
 		if m.failover.state != stateNone {
 			c.event(event.FailoverAbortNoGoodSlave, &m.instance, "")
 			c.attemptFailed(m, m.timing(c).AttemptPause())
@@ -89,15 +87,17 @@ func (c *Core) confirmMaster(m *master) {
 	c.helloAll(m)
 }
 
-// claim is an instance whose address is announced as the master's, and by how
-// many voters with our config epoch.
+// claim is an instance that is announced as the master, and the number of voters that announce it in this Sentinel's
+// config epoch.
 type claim struct {
 	i     *instance
 	votes int
 }
 
-// bestClaim is the instance whose address a dispute is to be settled on, nil if
-// none is known. It may be, while awaited.
+// bestClaim selects the instance on which to settle a dispute, or nil. It prefers servers that report the master
+// role. If every announced server is known to be a replica, it selects one of those, because Sentinels that agree can
+// fail over from there. awaited says that a connected server has not sent INFO since the election, so the result may
+// change.
 //
 // Rule: E-80.
 func (c *Core) bestClaim(m *master) (best *instance, awaited bool) {
@@ -108,8 +108,7 @@ func (c *Core) bestClaim(m *master) (best *instance, awaited bool) {
 		switch {
 		case i == nil || !i.connected() || i.infoAt <= m.failover.electedAt:
 			awaited = awaited || i != nil && i.connected()
-			// Who does not answer may be the one master among them, so none that is no master is
-			// taken.
+			// A server without fresh INFO may be the only master, so no replica is selected in its place.
 			hasUnreported = hasUnreported || votes > 0
 		case i.info.Role == replication.Master:
 			masters.take(i, votes)
@@ -129,8 +128,7 @@ func (c *Core) bestClaim(m *master) (best *instance, awaited bool) {
 	return masters.i, awaited
 }
 
-// take replaces a claim by a better one: of more voters, then with the higher
-// offset, then with the smaller text.
+// take replaces c if i has more votes, or as many and wins the tie-break.
 //
 // Rule: E-80.
 func (c *claim) take(i *instance, votes int) {
@@ -139,7 +137,7 @@ func (c *claim) take(i *instance, votes int) {
 	}
 }
 
-// announcers is how many voters announce addr with our config epoch.
+// announcers counts the voters, including this Sentinel, that announce addr in its config epoch.
 func (m *master) announcers(addr replication.Addr) int {
 	n := 0
 	if addr.Same(m.addr) {
@@ -153,7 +151,7 @@ func (m *master) announcers(addr replication.Addr) int {
 	return n
 }
 
-// instanceAt is the master or replica at addr.
+// instanceAt is the master or replica at addr, or nil.
 func (m *master) instanceAt(addr replication.Addr) *instance {
 	if m.addr.Same(addr) {
 		return &m.instance
@@ -164,7 +162,8 @@ func (m *master) instanceAt(addr replication.Addr) *instance {
 	return nil
 }
 
-// claimsBetter breaks a tie: the higher offset, then the smaller text.
+// claimsBetter breaks a tie. The higher offset loses less data, and the smaller address makes the result
+// deterministic.
 func (i *instance) claimsBetter(o *instance) bool {
 	if a, b := i.masterOffset(), o.masterOffset(); a != b {
 		return a > b

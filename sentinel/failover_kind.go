@@ -1,34 +1,33 @@
 package sentinel
 
-// failoverKind is why an attempt is made. What one kind does otherwise than the
-// others is answered here, so that a new kind is one place: each predicate says
-// what it decides, and nothing that decides compares kinds itself.
+// failoverKind is the reason for an attempt. Other code uses the predicates below instead of comparing kinds, so this
+// file lists every difference between them.
 type failoverKind uint8
 
 const (
-	automatic   failoverKind = iota // its master is down (E-10)
+	automatic   failoverKind = iota // the master is down (E-10)
 	byHand                          // SENTINEL FAILOVER (B-740)
-	coordinated                     // SENTINEL FAILOVER COORDINATED: the master itself hands over (G-10)
-	ofDispute                       // it settles which of two masters of one config epoch it is (E-80), or that it stays the one (P-28)
-	ofHandover                      // its master has given its place to a replica, by whomever that was asked for (G-32)
+	coordinated                     // SENTINEL FAILOVER COORDINATED: a switchover with paused writers (G-10)
+	ofDispute                       // selects one of two masters of one config epoch (E-80), or confirms the master (P-28)
+	ofHandover                      // adopts the result of a switchover that another client started (G-32)
 )
 
-// String is the word of dumps and of explain.
+// String is the name of the kind in dumps and explanations.
 func (k failoverKind) String() string {
 	return [...]string{"automatic", "manual", "coordinated", "dispute", "handover"}[k]
 }
 
-// isManual reports whether an operator has asked for it, who waits for the outcome.
+// isManual reports whether an operator has requested the attempt.
 //
 // Rule: B-740, E-62.
 func (k failoverKind) isManual() bool { return k == byHand || k == coordinated }
 
-// isPlanned reports whether it replaces a master for another reason than a failure.
+// isPlanned reports whether the attempt replaces a master for a reason other than its failure.
 //
 // Rule: G-99.
 func (k failoverKind) isPlanned() bool { return k.isManual() || k == ofHandover }
 
-// coordinates reports whether the master itself is asked to hand over.
+// coordinates reports whether the master takes part in the switchover.
 //
 // Rule: G-17.
 func (k failoverKind) coordinates() bool { return k == coordinated }
@@ -39,42 +38,42 @@ func (k failoverKind) coordinates() bool { return k == coordinated }
 // Rule: G-27.
 func (k failoverKind) waitsForCatchUp() bool { return k == byHand }
 
-// hasTimeLimit reports whether votes that come after the election's time elect
-// nobody: the master may be back. Whoever asks by hand wants it all the same.
+// hasTimeLimit reports whether votes that arrive after the election timeout are ignored, because the master may have
+// recovered by then. An operator wants the failover regardless.
 //
 // Rule: E-31, E-63.
 func (k failoverKind) hasTimeLimit() bool { return !k.isManual() }
 
-// mayBeForced reports whether it may go on without the votes.
+// mayBeForced reports whether the attempt may continue without enough votes, as SENTINEL FAILOVER does in Redis
+// Sentinel.
 //
 // Rule: E-63, G-15.
 func (k failoverKind) mayBeForced() bool { return k == byHand }
 
-// sparesTheMaster reports whether it is given up when its master answers again:
-// that was all its reason.
+// sparesTheMaster reports whether the attempt is aborted if the master replies again, because the outage was its only
+// reason.
 //
 // Rule: E-34.
 func (k failoverKind) sparesTheMaster() bool { return k == automatic }
 
-// promotes reports whether it makes a replica a master; else it chooses among
-// those that are.
+// promotes reports whether the attempt makes a replica the master. A dispute only selects an address to announce.
 //
 // Rule: E-80.
 func (k failoverKind) promotes() bool { return k != ofDispute }
 
-// adopts reports whether it takes who has the place already, and nobody else.
+// adopts reports whether the attempt may only select a server that has already taken over from the master.
 //
 // Rule: G-33.
 func (k failoverKind) adopts() bool { return k == ofHandover }
 
-// waitsOutTilt reports whether it begins anew at the end of a TILT, in which nobody
-// could be asked.
+// waitsOutTilt reports whether the attempt restarts its election timer when TILT ends, because no votes can be
+// requested during TILT.
 //
 // Rule: B-803, E-61.
 func (k failoverKind) waitsOutTilt() bool { return k.isManual() }
 
-// asksAnew reports whether INFO must be newer than its start: the master is up, so
-// no SDOWN says since when things are otherwise.
+// asksAnew reports whether the selection needs INFO that is newer than the start of the attempt. The master may be
+// up, so there may be no SDOWN to count from.
 //
 // Rule: E-50.
 func (k failoverKind) asksAnew() bool { return k.isManual() }

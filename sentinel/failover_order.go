@@ -19,7 +19,7 @@ import (
 //
 // Rule: B-713, E-52, G-53.
 
-// order is the change of role that an instance was told.
+// order is a role change that is sent to a server.
 type order struct {
 	to      replication.Addr // the server to replicate from; the zero value means REPLICAOF NO ONE
 	alone   bool             // not in a transaction
@@ -28,14 +28,14 @@ type order struct {
 
 // orderState records how a server has refused commands that change its role.
 type orderState struct {
-	noted    string // the last refusal of an order that was logged, and when
+	noted    string // the last error that was logged, to suppress repetitions
 	notedAt  time.Duration
 	stepwise bool // it refused a role-change transaction, so it gets SLAVEOF alone from now on (E-52)
 }
 
 func (o *order) promotes() bool { return o.to.Host == "" }
 
-// commands are the transaction.
+// commands returns the transaction that carries out o on i.
 func (c *Core) commands(i *instance, o *order) [][]string {
 	m := i.of
 	if o.promotes() {
@@ -47,8 +47,8 @@ func (c *Core) commands(i *instance, o *order) [][]string {
 // sendOrder makes i a replica of to, or a master if to is the zero Addr.
 func (c *Core) sendOrder(i *instance, to replication.Addr) { c.changeRole(i, order{to: to}) }
 
-// changeRole sends the first attempt at o. A promotion waits for no write; any
-// other change waits until the configuration that it reveals is on disk.
+// changeRole sends the first attempt at o. A promotion is sent immediately. Any other change reveals the master's
+// address, so it is held until that configuration is on disk.
 //
 // Rule: B-713, E-40, G-35, G-53.
 func (c *Core) changeRole(i *instance, o order) {
@@ -61,12 +61,12 @@ func (c *Core) changeRole(i *instance, o order) {
 	p := pending{is: sendOrder, inst: i, order: &o}
 	if o.promotes() {
 		c.mustLead(i)
-		// Our vote is on disk since the election (S-3), and a promotion reveals nothing else.
+		// The leader's own vote has been on disk since the election (S-3), and a promotion reveals nothing else.
 		c.sendNow(&i.link.cmd, p, cmds...)
 		return
 	}
-	// In the middle of one it would refuse, and its writers wait for ever. In one piece, so that
-	// none of them writes in between (G-35).
+	// During a FAILOVER, the server refuses SLAVEOF and keeps its writers paused. The abort goes in the same packet,
+	// so that no writer runs between the two commands (G-35).
 	if i.info.Failover > replication.NoFailover {
 		cmds = append([][]string{{i.of.rename("FAILOVER"), "ABORT"}}, cmds...)
 	}
@@ -82,8 +82,8 @@ func (i *instance) mayRefuseSlaveof() bool {
 	return i.stepwise || i.info.Loading || i.info.Failover > replication.NoFailover
 }
 
-// mustLead is the last look before i is told to be a master, which nobody can take
-// back.
+// mustLead asserts that this Sentinel is still the leader, just before it sends i a promotion, which cannot be
+// undone.
 //
 // Rule: E-34, S-3.
 func (c *Core) mustLead(i *instance) {
@@ -95,17 +95,18 @@ func (c *Core) mustLead(i *instance) {
 	invariant.That(c.ownVoteCounts(m) && !c.disk.Blocking, "S-3", "promotion in epoch %d, which cannot be written to disk", f.epoch)
 }
 
-// sendAlone sends SLAVEOF outside a transaction; aloneReply sends the follow-up
-// commands. It reveals nothing that the refused transaction has not revealed.
+// sendAlone sends SLAVEOF outside a transaction. aloneReply sends the follow-up commands.
 func (c *Core) sendAlone(i *instance, to replication.Addr) { c.resendAlone(i, order{to: to}) }
 
+// resendAlone is sendAlone for an existing order. It waits for no write, because it reveals nothing that the refused
+// transaction has not revealed.
 func (c *Core) resendAlone(i *instance, o order) {
 	o.alone = true
 	if o.promotes() {
 		c.mustLead(i)
 	}
 	c.sendNow(&i.link.cmd, pending{is: sendOrder, inst: i, order: &o}, replication.Alone(c.commands(i, &o))[0])
-	// Nothing but INFO tells what has come of it, so it follows at once.
+	// Only INFO proves the new role, so it is requested immediately.
 	c.askAfterCommand(i)
 }
 
@@ -123,8 +124,8 @@ func (c *Core) sendFollowUps(i *instance, o *order) {
 	}
 }
 
-// orderReply takes the reply to a transaction, or to the SLAVEOF behind a
-// refused one.
+// orderReply handles the reply to a role change. If the server has refused the transaction, SLAVEOF is repeated
+// alone.
 //
 // Rule: E-52.
 func (c *Core) orderReply(i *instance, p *pending, v resp.Value) {
@@ -149,16 +150,15 @@ func (c *Core) orderReply(i *instance, p *pending, v resp.Value) {
 	if !strings.HasPrefix(refused, "EXECABORT") {
 		// The transaction was not discarded, so its follow-up commands may have run (G-53).
 		i.stepwise = true
-		// An EXEC that is not known there ends no transaction.
+		// If the server does not know EXEC, the transaction is still open.
 		c.sendNow(&i.link.cmd, pending{}, []string{i.of.rename("DISCARD")})
 	}
 	c.repeatAlone(i, *p.order)
 }
 
-// roleChangeError is the error of a transaction, or of the SLAVEOF in it; "" if there
-// is none.
+// roleChangeError is the error of a transaction or of the SLAVEOF in it, or "".
 func roleChangeError(v resp.Value) string {
-	// Of what EXEC answers the SLAVEOF is the first: only that says whether the order was taken.
+	// SLAVEOF is the first command in the transaction, and only its result decides the role.
 	if v.Kind == resp.Array && len(v.Elems) > 0 {
 		v = v.Elems[0]
 	}
@@ -168,25 +168,24 @@ func roleChangeError(v resp.Value) string {
 	return ""
 }
 
-// repeatAlone sends an order again, alone, if it still holds.
+// repeatAlone repeats a refused role change outside a transaction, unless it has become outdated or unsafe.
 //
 // Rule: E-52, E-44.
 func (c *Core) repeatAlone(i *instance, o order) {
 	m, to := i.of, o.to
 	switch {
 	case o.promotes() && i.role == replication.Master && !i.isNode() && i.link.cmd.state != connClosed:
-		// Its master has handed over to it. Its file says still whom it followed, and a restart
-		// would make it a replica of its own one.
+		// A switchover has already made it a master. It still needs CONFIG REWRITE, or a restart would make it a
+		// replica of its own replica.
 		c.sendFollowUps(i, &o)
 	case o.promotes():
-		// Not sent from here: SLAVEOF NO ONE once more is a promotion, and asks whether we still
-		// lead (E-34).
+		// Repeating a promotion needs another leadership check, so promoteAlone sends it (E-34).
 		if i.isBeingPromoted() {
 			m.failover.again = true
 			c.touch(&m.node)
 		}
-	case i.isNode(): // it has just become one
-	case i.replica != nil && c.choosable(m, i.replica): // whom we have voted for since may just be promoting it
+	case i.isNode(): // it has turned out to be a cluster node, which refuses SLAVEOF
+	case i.replica != nil && c.choosable(m, i.replica): // demoting it could undo another leader's promotion
 	case to.Same(m.current()) && !i.addr.Same(to) && i.link.cmd.state != connClosed:
 		c.resendAlone(i, o)
 	}
@@ -197,8 +196,8 @@ func (i *instance) isBeingPromoted() bool {
 	return i.replica != nil && i.replica.promoted && i.of.failover.state == stateWaitPromotion
 }
 
-// choosable reports whether r, which was a master when it was told otherwise, may be
-// the choice of another by now: we have given a vote whose outcome we do not know.
+// choosable reports whether r's master role may be the work of another leader: this Sentinel has voted for a peer and
+// does not know the outcome yet.
 //
 // Rule: E-44.
 func (c *Core) choosable(m *master, r *replica) bool {
@@ -206,39 +205,39 @@ func (c *Core) choosable(m *master, r *replica) bool {
 	return votedForPeer && r.role == replication.Master && c.now.Mono < c.convertTime(m, r)
 }
 
-// promoteAlone repeats a refused promotion outside of a transaction: an
-// irreversible act like the first, so we must lead still.
+// promoteAlone repeats a refused promotion outside a transaction. That is as irreversible as the first attempt, so
+// this Sentinel must still be the leader.
 //
 // Rule: E-34, E-52.
 func (c *Core) promoteAlone(m *master) {
 	f := &m.failover
 	r := f.promoted
 	if !r.connected() {
-		return // nobody asks any more; watchPromotion goes on
+		return // watchPromotion handles the lost connection
 	}
 	if !c.confirmLeadOrAbort(m) {
-		r.unconfirmedPromotion = r.unconfirmedPromotion || m.failover.state == stateNone // nobody knows what has come of the first
+		// If the attempt was aborted, the outcome of the first promotion stays unknown.
+		r.unconfirmedPromotion = r.unconfirmedPromotion || m.failover.state == stateNone
 		return
 	}
-	// Polls begin anew: they get rarer with time, and the next answer is due in milliseconds (E-52).
+	// The polling interval grows with each reply. It is reset, because the result is due within milliseconds (E-52).
 	f.again, f.polls = false, 0
 	r.promotionSent.on = r.link.cmd.id
 	c.sendAlone(&r.instance, replication.Addr{})
 }
 
-// aloneReply takes the reply to a SLAVEOF outside of a transaction.
+// aloneReply handles the reply to a SLAVEOF that was sent outside a transaction.
 func (c *Core) aloneReply(i *instance, p *pending, v resp.Value) {
 	m := i.of
 	switch {
 	case v.Kind == resp.Simple && v.Str == "QUEUED":
-		// It is in a transaction that it lets nobody end: only a new
-		// connection leads out.
+		// Neither EXEC nor DISCARD has closed the earlier transaction, so only a new connection can run commands.
 		c.renewCommands(i.link)
 		c.repeatAlone(i, *p.order)
 	case v.Kind == resp.Error:
 		c.note(i, "refused SLAVEOF", v.Str)
 		if f := &m.failover; p.order.promotes() && i.isBeingPromoted() {
-			// No verdict yet: an INFO asked for behind it may say role:master all the same (E-52).
+			// This is not a failure yet: the INFO that follows may still report the master role (E-52).
 			f.refused, f.refusedAt = c.words(i.link, v.Str), p.at
 		}
 	default:
@@ -246,18 +245,17 @@ func (c *Core) aloneReply(i *instance, p *pending, v resp.Value) {
 	}
 }
 
-// restReply takes the reply to a command that only rounds an order off.
+// restReply logs the failure of a follow-up command. It does not affect the role, so the command is not repeated.
 func (c *Core) restReply(i *instance, v resp.Value) {
 	if v.Kind == resp.Error {
 		c.note(i, "returned an error during reconfiguration", v.Str)
 	}
 }
 
-// noteAgain is how soon an instance's refusal is logged again that was the last
-// one logged.
+// noteAgain is how long an identical error of one instance is not logged again.
 const noteAgain = time.Minute
 
-// note logs what an instance answered to an order.
+// note logs an error reply to a role change. Such commands are retried, so repetitions are suppressed.
 func (c *Core) note(i *instance, what, text string) {
 	line := what + ": " + c.words(i.link, text)
 	if i.noted == line && c.now.Mono-i.notedAt < noteAgain {

@@ -8,29 +8,26 @@ import (
 	"gosentinel/sentinel/event"
 )
 
-// reconfWait is how long the switch waits for replicas that were told to follow
-// the new master. Those that can link do so within milliseconds; one that
-// cannot, or has a long synchronisation before it, would keep the new master
-// from being told for as long as failover-timeout.
+// reconfWait is how long the switch waits for replicas to follow the new master. Most link within milliseconds. One
+// that cannot, or that needs a long full sync, would otherwise delay +switch-master for up to failover-timeout.
 //
 // Rule: E-56, R-15.
 const reconfWait = time.Second
 
 // repointState covers the replicas that still followed the old master when a failover ended.
 type repointState struct {
-	restUntil time.Duration // until when we re-point what our last failover has left; never = there is nothing (E-56)
-	restFrom  replication.Addr
+	restUntil time.Duration    // when repointing them times out; never = none are left (E-56)
+	restFrom  replication.Addr // the old master
 }
 
-// reconfigure points the other replicas to the new master, a few at a time,
-// and ends the failover when all have followed, or after reconfWait. The rest
-// is done after the switch.
+// reconfigure points the other replicas to the new master, parallel-syncs at a time. It ends the failover when all
+// follow it, or after reconfWait. repointRest handles the remaining ones after the switch.
 //
 // Rule: B-720, B-722, B-724, E-55, E-56, W-5, W-15, W-17.
 func (c *Core) reconfigure(m *master) {
 	f := &m.failover
-	// Nobody is pointed to a dead master. The switch is made all the same, since it
-	// has been announced, and the next failover begins from there.
+	// No replica is pointed to a master that is down. The switch happens anyway, because it has been announced, and
+	// the next failover starts from that configuration.
 	if f.promoted.sdown {
 		c.endFailover(m, true)
 		return
@@ -38,28 +35,27 @@ func (c *Core) reconfigure(m *master) {
 	if f.demoteLater {
 		c.demoteOld(m)
 	}
-	// Before new slots are given: with parallel-syncs 1 a stuck replica would block all others (W-15).
+	// Slots expire first: with parallel-syncs 1, a stuck replica would block all the others (W-15).
 	c.expireSlots(m)
 	c.fillSlots(m)
-	// Clients wait for the end of this: replicas that cannot link up are gone on
-	// with after the switch (E-56).
+	// Clients wait for +switch-master, so slow replicas delay it only briefly (E-56).
 	if c.allFollow(m) && !f.demoteLater || c.now.Mono >= m.reconfEnd() {
 		c.endFailover(m, false)
 	}
 }
 
-// reconfEnd is when the switch waits for replicas no longer.
+// reconfEnd is when the switch stops waiting for replicas.
 func (m *master) reconfEnd() time.Duration {
 	return m.failover.stateSince + min(reconfWait, m.failoverTimeout) + 1
 }
 
-// repointing reports whether replicas are being pointed to m.current: in a
-// failover of ours, or after its switch.
+// repointing reports whether this Sentinel is pointing replicas to the master that it promoted, before or after the
+// switch.
 func (m *master) repointing() bool {
 	return m.failover.state == stateReconfSlaves || m.restUntil != never
 }
 
-// concerns reports whether r is one of those that are being re-pointed.
+// concerns reports whether r is one of the replicas that the failover repoints.
 func (m *master) concerns(r *replica) bool {
 	if m.failover.state == stateReconfSlaves {
 		return !r.promoted
@@ -75,13 +71,12 @@ func (m *master) target() *instance {
 	return &m.instance
 }
 
-// repointRest goes on, after the switch, with the replicas that had not followed
-// by then.
+// repointRest continues, after the switch, with the replicas that did not follow the new master by then.
 //
 // Rule: B-724, E-56.
 func (c *Core) repointRest(m *master) {
 	if m.sdown {
-		return // nobody is pointed to a master that is down
+		return // no replica is pointed to a master that is down
 	}
 	c.expireSlots(m)
 	c.fillSlots(m)
@@ -96,7 +91,7 @@ func (c *Core) repointRest(m *master) {
 	}
 }
 
-// endRest forgets what is left of our last failover.
+// endRest stops repointing the replicas that the last failover left. considerRole corrects any that remain.
 func (c *Core) endRest(m *master) {
 	if m.restUntil == never {
 		return
@@ -109,7 +104,7 @@ func (c *Core) endRest(m *master) {
 	c.touch(&m.node)
 }
 
-// restDue is when repointRest has something to do without an input.
+// restDue is when repointRest has work to do without an input.
 func (c *Core) restDue(m *master) time.Duration {
 	if m.restUntil == never || m.sdown {
 		return farAway
@@ -117,7 +112,8 @@ func (c *Core) restDue(m *master) time.Duration {
 	return min(m.restUntil+1, c.slotsDue(m))
 }
 
-// expireSlots frees the slots of replicas that never began to follow.
+// expireSlots frees the parallel-syncs slots of replicas that have not obeyed SLAVEOF in time, so that they do not
+// block the others.
 //
 // Rule: B-720, W-15.
 func (c *Core) expireSlots(m *master) {
@@ -129,18 +125,18 @@ func (c *Core) expireSlots(m *master) {
 	}
 }
 
-// followed marks r as one that needs nothing more.
+// followed records that the failover has nothing more to do for r, whether or not r follows the new master.
 func (c *Core) followed(m *master, r *replica) {
 	r.reconf = reconfDone
-	// After the switch its flags are those of an ordinary replica at once.
+	// After the switch, it immediately shows the flags of an ordinary replica.
 	if r.left {
 		r.left, r.reconf = false, reconfNone
 	}
 	c.touch(&m.node)
 }
 
-// takesSlot reports whether r counts against parallel-syncs: it has been told,
-// and does synchronise or may yet begin to.
+// takesSlot reports whether r counts against parallel-syncs: it has been sent SLAVEOF, and is synchronizing or may
+// soon begin to.
 //
 // Rule: E-56, W-15.
 func (c *Core) takesSlot(r *replica) bool {
@@ -148,16 +144,15 @@ func (c *Core) takesSlot(r *replica) bool {
 	case reconfSent:
 		return true
 	case reconfInProgress:
-		// One that has a link and does not synchronise holds others back no longer than a deaf one
+		// A replica that has obeyed but does not synchronize keeps its slot only as long as one that has not obeyed
 		// (E-56).
 		return r.info.Syncing || c.now.Mono < c.slotEnd(r)
 	}
 	return false
 }
 
-// fillSlots tells as many replicas as parallel-syncs allows. After the switch
-// only those that still follow the old master, as they say: who has become
-// something else since is none of the failover's.
+// fillSlots points as many replicas to the new master as parallel-syncs allows. The limit exists because a replica
+// may be unable to serve reads during a full sync.
 //
 // Rule: E-56.
 func (c *Core) fillSlots(m *master) {
@@ -214,13 +209,12 @@ func (c *Core) sendFollow(m *master, r *replica, t event.Type) {
 	c.event(t, &r.instance, "")
 }
 
-// allFollow reports whether nothing is left to wait for.
+// allFollow reports whether the failover has no replica left to wait for.
 //
 // Rule: B-722.
 func (c *Core) allFollow(m *master) bool {
 	for _, r := range m.replicas {
-		// Who is down is re-pointed when it is back: a failover that waited for it might never end
-		// (B-722).
+		// A replica that is down is repointed when it returns. A failover that waited for it might never end (B-722).
 		if m.concerns(r) && r.reconf != reconfDone && !r.sdown {
 			return false
 		}
@@ -228,7 +222,9 @@ func (c *Core) allFollow(m *master) bool {
 	return true
 }
 
-// pointTheRest is the last effort of a failover that ran out of time.
+// pointTheRest sends SLAVEOF to all remaining replicas once repointing has timed out, regardless of parallel-syncs.
+// It does nothing if a majority announces another master, or in synchronous mode, where ensureSafeToRepoint must
+// first approve each replica.
 //
 // Rule: B-724, W-16, R-24, E-82.
 func (c *Core) pointTheRest(m *master) {
@@ -236,14 +232,14 @@ func (c *Core) pointTheRest(m *master) {
 		return
 	}
 	for _, r := range m.replicas {
-		// Whoever was told already, in a slot, is not told again: it may just be synchronising.
+		// A replica that has had a slot is not sent SLAVEOF again, because it may be synchronizing.
 		if r.left && r.reconf == reconfNone && r.connected() && c.failoverMayRepoint(m, r) {
 			c.sendFollow(m, r, event.SlaveReconfSentBe)
 		}
 	}
 }
 
-// considerSync follows a replica in a slot by its INFO.
+// considerSync updates the progress of a replica that is being repointed from its latest INFO.
 //
 // Rule: B-721, behaviour.md 5.3.
 func (c *Core) considerSync(m *master, r *replica) {
@@ -254,18 +250,19 @@ func (c *Core) considerSync(m *master, r *replica) {
 		r.reconf = reconfInProgress
 		c.event(event.SlaveReconfInprog, &r.instance, "")
 	}
-	// The same INFO may tell of both steps: small data sets are synchronised in one period.
+	// One INFO can show both steps, because a small data set is synchronized within one period.
 	if r.reconf == reconfInProgress && r.info.LinkUp {
 		c.event(event.SlaveReconfDone, &r.instance, "")
 		c.followed(m, r)
 	}
 }
 
+// reconfDue is when reconfigure has work to do without an input.
 func (c *Core) reconfDue(m *master) time.Duration {
 	return min(m.reconfEnd(), c.slotsDue(m))
 }
 
-// slotEnd is when r, which was told, has had its time to begin.
+// slotEnd is when r loses its slot unless it is synchronizing.
 func (c *Core) slotEnd(r *replica) time.Duration {
 	return r.sentAt + c.params.SlaveReconfTimeout + 1
 }
@@ -282,8 +279,8 @@ func (c *Core) slotsDue(m *master) time.Duration {
 	return due
 }
 
-// endFailover makes the promoted replica the master that we watch. What has
-// not followed it yet is carried over, to be gone on with.
+// endFailover completes a failover by monitoring the promoted replica as the master. Replicas that do not follow it
+// yet are left to repointRest. promotedDown says that the new master is already SDOWN.
 //
 // Rule: B-730, E-55, E-56.
 func (c *Core) endFailover(m *master, promotedDown bool) {
@@ -291,21 +288,21 @@ func (c *Core) endFailover(m *master, promotedDown bool) {
 	f := &m.failover
 	invariant.That(f.state == stateReconfSlaves && f.promoted != nil, "B-730", "switching %s in state %s", m.name, f.state)
 	invariant.That(m.configEpoch == f.epoch, "S-6", "switching %s in epoch %d, but its config epoch is %d", m.name, f.epoch, m.configEpoch)
-	// What is needed of the attempt is read first: the switch clears it.
+	// The switch clears the attempt, so its fields are read first.
 	until := f.stateSince + m.failoverTimeout
 	c.enter(m, stateUpdateConfig)
 	to := f.promoted.addr
-	// Before the switch, whose +slave events come behind +switch-master in the original too (B-730).
+	// As in Redis Sentinel, +switch-master must precede the +slave events that switchMaster publishes (B-730).
 	c.recordAndSaySwitch(m, c.text(m.addr), c.text(to))
 	demoted := f.demoted
 	old, replicas := m.addr, m.replicas
 	c.switchMaster(m, to, "")
-	// Its silence began before the switch: what restarted its clocks there would
-	// keep the next failover waiting for another down-after.
+	// The switch has restarted the link's timers. They are set back, or the next failover would wait for another
+	// down-after.
 	if promotedDown {
 		c.silentBefore(m.link, m.downAfter+time.Millisecond)
 	}
-	// It was told already; +convert-to-slave comes when it says so.
+	// The old master has been sent its demotion. +convert-to-slave follows when its INFO shows the new role.
 	if r := m.findReplica(old); demoted && r != nil {
 		r.awaitDemotion(c.now.Mono)
 	}

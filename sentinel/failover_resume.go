@@ -16,16 +16,17 @@ func (c *Core) snapshotFollowers(m *master) {
 	}
 }
 
-// mayHaveBeenPromoted reports whether somebody may have promoted a replica of
-// m in this outage without announcing it: another was voted for, or we tried.
+// mayHaveBeenPromoted reports whether a replica of m may have been promoted in this outage without an announcement:
+// this Sentinel knows of a vote for a peer, or has itself sent a promotion that was never confirmed.
 //
 // Rule: E-54 (d).
 func (c *Core) mayHaveBeenPromoted(m *master) bool {
 	return m.election.votedForOther || slices.ContainsFunc(m.replicas, func(r *replica) bool { return r.unconfirmedPromotion })
 }
 
-// turnedMaster reports whether r has become a master during m's outage, by INFO that is newer than
-// the election, and a leader may have caused that.
+// turnedMaster reports whether r has become a master during m's outage, by INFO that is newer than the election, and
+// a leader may have caused that. Such a replica may already accept writes, so promoting another would create a second
+// history.
 //
 // Rule: E-54.
 func (m *master) turnedMaster(r *replica) bool {
@@ -33,6 +34,6 @@ func (m *master) turnedMaster(r *replica) bool {
 	return reported && r.roleSince > m.sdownSince && (m.election.votedForOther || r.unconfirmedPromotion)
 }
 
-// masterOffset is the offset of an instance that reports to be a master, or may
-// have been one.
+// masterOffset is i's replication offset in either role. INFO reports it in different fields for masters and
+// replicas.
 func (i *instance) masterOffset() int64 { return max(i.info.MasterOffset, i.info.Offset) }

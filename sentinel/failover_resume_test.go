@@ -10,15 +10,16 @@ import (
 	"gosentinel/internal/wire/resp"
 )
 
-// ofDataSet is the INFO of a replica of 10.0.0.1 whose link to it is down since
-// so many seconds, -1 = it was never up.
+// ofDataSet is the INFO of a replica of 10.0.0.1 whose link has been down for the given seconds; -1 = it was never
+// up.
 func ofDataSet(id string, linkDown int) resp.Value {
 	return resp.Str(fmt.Sprintf("role:slave\r\nmaster_host:10.0.0.1\r\nmaster_port:6379\r\nmaster_link_status:down\r\n"+
 		"master_link_down_since_seconds:%d\r\nslave_priority:100\r\nmaster_replid:%s\r\n", linkDown, id))
 }
 
-// What belongs to the master's data set is learnt in the outage too, when
-// nothing was known of it at the SDOWN. Rule: B-711, ADR 0004.
+// The master's replication IDs are also learned during the outage, if none was known at SDOWN.
+//
+// Rule: B-711, ADR 0004.
 func TestTheDataSetIsLearntInTheOutage(t *testing.T) {
 	w := newWires(t, down(around(watched("mm", "10.0.0.1", 6379, 1), 3, 0), time.Second))
 	m := w.c.masters[0]
@@ -48,7 +49,9 @@ func TestTheDataSetIsLearntInTheOutage(t *testing.T) {
 	require.True(t, w.c.hasForeignReplID(r(7000)), "no server reports that replication ID any more")
 }
 
-// The master itself tells it, be it still SDOWN. Rule: ADR 0004.
+// The master's own INFO supplies its replication ID, even while it is SDOWN.
+//
+// Rule: ADR 0004.
 func TestTheMasterTellsItsDataSetInTheOutage(t *testing.T) {
 	w := newWires(t, down(around(watched("mm", "10.0.0.1", 6379, 1), 1, 0), time.Second))
 	m := w.c.masters[0]
@@ -65,8 +68,9 @@ func TestTheMasterTellsItsDataSetInTheOutage(t *testing.T) {
 	require.True(t, w.c.hasForeignReplID(m.replicas[0]))
 }
 
-// A replica of another data set that answers at once does not end the wait for
-// one that has not answered yet. Rule: E-50, ADR 0004.
+// A prompt reply from a replica of another data set does not end the wait for one that has not replied yet.
+//
+// Rule: E-50, ADR 0004.
 func TestAForeignReplicaIsNotChosenInHaste(t *testing.T) {
 	for _, answers := range []bool{true, false} {
 		w := newWires(t, down(around(watched("mm", "10.0.0.1", 6379, 1), 2, 0), time.Second))

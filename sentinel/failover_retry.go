@@ -14,7 +14,7 @@ import (
 //
 // Rule: E-49.
 
-// masterRetry records the latest signs that a silent master may be reachable again.
+// masterRetry records the latest signs that an unresponsive master may be reachable again.
 type masterRetry struct {
 	until time.Duration // the end of the latest fresh attempt
 	// replicaBackAt is when a replica last ended its SDOWN while the master was SDOWN.
@@ -51,7 +51,7 @@ func (c *Core) hasActiveLeader(m *master) bool {
 	return m.failover.state >= stateSelectSlave || c.awaitsLeader(m)
 }
 
-// retryMaster postpones the failover of a silent master, and reports whether it did. If the master is
+// retryMaster postpones the failover of an unresponsive master, and reports whether it did. If the master is
 // disconnected, it also connects immediately.
 func (c *Core) retryMaster(m *master) bool {
 	isReplying := m.connected() && c.now.Mono-m.link.lastReply < health.LinkSilence

@@ -17,19 +17,24 @@ import (
 // Waits of the selection, counted from the election or, for selectAny, from when INFO was
 // requested (E-50).
 const (
+	// selectSome is the wait for the other replicas once an eligible one has replied.
 	selectSome = 100 * time.Millisecond
-	selectAny  = 500 * time.Millisecond
-	selectMax  = 2 * time.Second
+	// selectAny is the wait for any reply.
+	selectAny = 500 * time.Millisecond
+	// selectMax is the wait for a server to become eligible.
+	selectMax = 2 * time.Second
 )
 
-// hasToldOwner reports whether r, if it is a node of a cluster, has told what it knows of that since it is connected.
+// hasToldOwner reports whether r has replied to CLUSTER NODES on its current connection, which shows the master that
+// it follows. Outside a shard, it is always true.
 //
 // Rule: CL-36.
 func (r *replica) hasToldOwner() bool {
 	return r.of.shard == nil || r.of.shard.of.member(r.addr).toldAt > r.link.cmd.triedAt
 }
 
-// awaitsNodeAheadOf reports whether a node has more of m's data than best, and has only to tell whom it follows.
+// awaitsNodeAheadOf reports whether a cluster node has more of m's data than best, and is ineligible only because it
+// has not reported its master yet. Promoting best before it does would lose that data.
 //
 // Rule: CL-36.
 func (m *master) awaitsNodeAheadOf(best *replica) bool {
@@ -54,8 +59,8 @@ func (c *Core) anyEligible(m *master) bool {
 	return slices.ContainsFunc(m.replicas, func(r *replica) bool { return !r.sdown && r.connected() && !c.fresh(m, r) })
 }
 
-// fresh reports whether r's INFO was received since it was asked for because
-// of this outage or manual failover, and of a node whom it follows.
+// fresh reports whether r's INFO is recent enough for a selection: its offset and role must postdate the event that
+// freshSince returns. A cluster node's CLUSTER NODES reply must be as recent.
 //
 // Rule: E-50, W-6, CL-36.
 func (c *Core) fresh(m *master, r *replica) bool {
@@ -65,6 +70,8 @@ func (c *Core) fresh(m *master, r *replica) bool {
 	return current && r.hasToldOwner() && (m.shard == nil || m.shard.of.member(r.addr).toldAt > since)
 }
 
+// freshSince is the time after which INFO must have arrived to count in a selection. Usually that is m's SDOWN,
+// because earlier offsets may not include its last writes.
 func (c *Core) freshSince(m *master) time.Duration {
 	rolesMatter := c.mayHaveBeenPromoted(m) || m.role == replication.Replica && m.shard == nil
 	switch {
@@ -106,6 +113,8 @@ func (r *replica) reconnecting() bool { return r.reconnectingSince(r.of.failover
 // attempts to connect (B-111), and the time that the selection allows for a reply.
 const reconnectWindow = time.Second + selectSome
 
+// reconnectingSince reports whether r is disconnected after losing a working connection shortly before at, or since.
+// A server that refuses connections has stopped and is not worth waiting for.
 func (r *replica) reconnectingSince(at time.Duration) bool {
 	recent := r.link.interruptedAt > at-reconnectWindow
 	return recent && !r.connected() && r.link.refusals == 0
@@ -235,6 +244,7 @@ func (c *Core) logChoice(m *master, d *decision) {
 		fmt.Sprintf("%s is promoting %s, the best available copy, and data may be lost: %s", subject, d.chosen().describe(c), d.Risk))
 }
 
+// logNotAdopted logs, once per attempt, why the server that m replicates from is not adopted as the master.
 func (c *Core) logNotAdopted(m *master, d *decision) {
 	if d.NotAdopted != "" && !m.failover.loggedUpstream {
 		m.failover.loggedUpstream = true
@@ -261,9 +271,9 @@ func (c *Core) restoreMaster(m *master, d *decision) {
 	c.attemptFailed(m, m.timing(c).AttemptPause()) // the outage lasts until the master reports its role
 }
 
-// noGoodReplica ends an attempt in which nobody has been promoted.
+// noGoodReplica aborts an attempt that has found no server to promote.
 func (c *Core) noGoodReplica(m *master) {
-	// One has been tried, so clients and scripts are to hear what became of it, as in tryNext.
+	// If a promotion was sent, the event says that it failed, as in selectAgain.
 	if m.failover.sentOne {
 		c.event(event.FailoverAbortSlaveTimeout, &m.instance, "")
 	} else {
@@ -297,13 +307,15 @@ func (c *Core) selectEnd(m *master) time.Duration {
 	if m.sdown && m.election.failed[c.self()] {
 		end += selectMax
 	}
-	// With a short failover-timeout the voters are free before: the next leader would begin anew, and so on for ever.
+	// With a short failover-timeout, the voters' locks end first. Each new leader would then restart the wait,
+	// indefinitely.
 	if bound := m.ballot.CastAt() + m.timing(c).Limit()*7/8; bound > f.stateSince && !f.forced {
 		return min(end, bound)
 	}
 	return end
 }
 
+// selectDue is when one of the selection's waits ends.
 func (c *Core) selectDue(m *master) time.Duration {
 	f := &m.failover
 	waitEnd := c.nextOf(c.selectEnd(m), f.someEnd(), c.anyEnd(m), f.electedAt+selectAny, f.learnedUntil, c.retryEnd(m), m.candidateLimit())
@@ -328,6 +340,7 @@ func (c *Core) explainRejections(m *master, d *decision) {
 	}
 }
 
+// logRejections logs the reason against each ineligible replica.
 func (c *Core) logRejections(m *master, d *decision) {
 	for k, r := range m.replicas {
 		if !d.eligible(k) {

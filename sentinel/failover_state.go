@@ -8,16 +8,17 @@ import (
 
 // replicaAttempt is a replica's part in a failover that this Sentinel leads.
 type replicaAttempt struct {
-	promoted             bool
+	promoted             bool // it is the selected replica
 	promotionSent        sentPromotion
-	reconf               reconfState
-	sentAt               time.Duration // when it was told to follow the promoted replica
-	left                 bool          // it had not followed when our switch was made (E-56)
+	reconf               reconfState   // its progress in following the new master
+	sentAt               time.Duration // when it was pointed to the promoted replica
+	left                 bool          // it did not follow the new master yet at the switch (E-56)
 	tried                bool          // its promotion was tried in this failover and failed (E-53)
-	unconfirmedPromotion bool          // SLAVEOF NO ONE was sent to it, and it was not announced since (E-53, E-54)
+	unconfirmedPromotion bool          // it was sent a promotion that has not been announced (E-53, E-54)
 }
 
-// clearAttempt forgets an own attempt, and what it was asking.
+// clearAttempt discards the state of this Sentinel's attempt, and reschedules the instances whose polling it
+// affected.
 func (c *Core) clearAttempt(m *master) {
 	c.endAck(m)
 	m.failover = failover{}
@@ -25,7 +26,8 @@ func (c *Core) clearAttempt(m *master) {
 	c.touchOthers(m)
 }
 
-// endAttempt clears an own attempt without a word; its events are the caller's.
+// endAttempt ends this Sentinel's attempt without a switch. It publishes nothing: the caller publishes the event that
+// gives the reason.
 //
 // Rule: B-702, B-704.
 func (c *Core) endAttempt(m *master) {
@@ -38,8 +40,8 @@ func (c *Core) endAttempt(m *master) {
 	c.touch(&m.node)
 }
 
-// postponed lets a manual failover that waits for its votes begin at the end of
-// a TILT, in which nobody could be asked for one.
+// postponed restarts the election timer of a manual failover when TILT ends. No votes could be requested during TILT,
+// so the attempt would otherwise time out or be forced without a real election.
 //
 // Rule: B-740, B-803, E-61, E-63.
 func (c *Core) postponed(m *master) {

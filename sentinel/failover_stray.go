@@ -10,17 +10,15 @@ import (
 
 // following records whether and since when a replica follows the monitored master.
 type following struct {
-	follows    bool          // in its last INFO as a replica it followed the master that we watch …
-	joinedAt   time.Duration // … since then, if it does; never = it has not been seen to
+	follows    bool          // its last INFO as a replica named the monitored master
+	joinedAt   time.Duration // when it last began to follow that master; never = it has not been seen to
 	followedAs string        // its run ID when it last followed the master
-	departures int           // how often it was taken out of the group, lately
+	departures int           // how often it has recently been moved out of the group
 }
 
-// fixTime is when a replica of another master may be re-pointed: one that our
-// failovers have left behind soon, one that somebody has moved after a
-// failover-timeout. A leader that is alive may be pacing its slots, so it is left
-// alone for that long too. One that has gone is stood in for by the first of
-// ours.
+// fixTime is when r, which follows another server than m, may be pointed back. A replica that a failover left behind
+// is corrected soon, unless the leader is alive and may still be pacing it with parallel-syncs. One that an operator
+// or another Sentinel has moved is left for at least failover-timeout, as in Redis Sentinel.
 //
 // Rule: B-523, E-59, R-24, W-14.
 func (c *Core) fixTime(m *master, r *replica) time.Duration {
@@ -35,13 +33,13 @@ func (c *Core) fixTime(m *master, r *replica) time.Duration {
 	if m.synchronous() && c.hasSyncSlot(m) {
 		return since + syncRetry
 	}
-	// Before the pacing of a live leader is looked at: there is none to leave alone.
+	// If the leader is gone, its pacing need not be respected.
 	if at, takesOver := c.handover(m); takesOver {
 		return at
 	}
 	wait := m.failoverTimeout
 	paced := m.switched.by != "" && c.now.Mono-m.switched.at < m.failoverTimeout && m.alive(m.switched.by)
-	// Not while a vote is undecided: its candidate may be promoting just this replica (E-44).
+	// The candidate of an unfinished vote may be promoting this very replica.
 	undecided := m.ballot.Unfinished(m.configEpoch)
 	// An election that restores a restarted master never produces a new configuration, so the replicas
 	// that restarted with it wait only while its leader is acting.
@@ -54,10 +52,9 @@ func (c *Core) fixTime(m *master, r *replica) time.Duration {
 	return since + wait
 }
 
-// leftBehind reports whether a failover explains that r follows another than
-// the master: it has not been seen to follow that yet, and what it follows was
-// our master, or is of its group and no healthy replica of it, as one is that
-// somebody has put between r and the master.
+// leftBehind reports whether a failover, rather than a deliberate change, explains why r follows another server. That
+// requires that r has not been seen to follow m. Its source must be a former master, or a member of the group that is
+// not a healthy replica; following a healthy one is a deliberate chain.
 //
 // Rule: R-24, W-14.
 func (m *master) leftBehind(r *replica) bool {
@@ -81,7 +78,7 @@ func (r *replica) restartedWithOtherSource() bool {
 	return r.process.unchecked && r.info.LinkDown < 0 && r.runID != r.followedAs
 }
 
-// followedBy is the replica of m that r says to follow, nil if it is none.
+// followedBy is the other replica of m that r replicates from, or nil.
 func (m *master) followedBy(r *replica) *replica {
 	for _, o := range m.replicas {
 		if o != r && r.followsAddr(o.addr) {
@@ -91,9 +88,9 @@ func (m *master) followedBy(r *replica) *replica {
 	return nil
 }
 
-// noteMove follows where r goes. Somebody who takes it out of the group again
-// and again may be another Sentinel that has it in its own list, so each time it
-// is left alone twice as long, until it has stayed for long.
+// noteMove records when r joins or leaves the master. If r is repeatedly moved out of the group, another group's
+// Sentinel may claim it too. Each departure therefore doubles the wait before it is pointed back, which slows that
+// conflict down.
 //
 // Rule: R-24, B-523.
 func (c *Core) noteMove(r *replica) {
@@ -110,11 +107,11 @@ func (c *Core) noteMove(r *replica) {
 		return
 	}
 	r.follows = false
-	// A move within the group is none into another Sentinel's list.
+	// A move within the group, or a detachment, does not suggest that another group claims it.
 	if m.followedBy(r) != nil || r.info.Detached() {
 		return
 	}
-	// Measured by the wait that it had before this departure lengthens it.
+	// This uses the wait from before the departure is counted.
 	if c.now.Mono-r.joinedAt > staysFor*r.patience() {
 		r.departures = 0
 	}
@@ -122,14 +119,14 @@ func (c *Core) noteMove(r *replica) {
 }
 
 const (
-	// staysFor is how many times as long as it was left alone a replica must
-	// have stayed for its earlier departures to be forgotten.
+	// staysFor times its last wait is how long a replica must stay before its departures are forgotten.
 	staysFor = 4
-	// maxDepartures bounds how long it is left alone: 2^15 failover-timeouts.
+	// maxDepartures limits the wait to 2^15 failover timeouts.
 	maxDepartures = 16
 )
 
-// patience is how long r, which somebody has moved, is left alone.
+// patience is how long r stays with a source that was set deliberately: failover-timeout, doubled for each repeated
+// departure from the group.
 //
 // Rule: B-523, R-24.
 func (r *replica) patience() time.Duration {
@@ -137,16 +134,16 @@ func (r *replica) patience() time.Duration {
 	if r.of.followedBy(r) != nil {
 		return wait
 	}
-	// Bounded so that staysFor of it, added to a time, still lies before farAway.
+	// The bound keeps staysFor times the wait, added to a time, below farAway.
 	for k := 1; k < r.departures && wait < farAway/staysFor/4; k++ {
 		wait *= 2
 	}
 	return wait
 }
 
-// ensureMasterInfoSince reports whether m has said what it is since a replica of it was changed by
-// somebody, who may have changed both: else it is asked, and this decided then.
-// Two that follow each other would be nobody's replica.
+// ensureMasterInfoSince reports whether m has sent INFO after since, when a replica was reconfigured, and requests it
+// if not. The same client may have pointed m to that replica. Pointing the replica back would then make each follow
+// the other, and leave the group without a master.
 //
 // Rule: B-522, R-24.
 func (c *Core) ensureMasterInfoSince(m *master, since time.Duration) bool {
@@ -160,12 +157,12 @@ func (c *Core) ensureMasterInfoSince(m *master, since time.Duration) bool {
 	return false
 }
 
-// serves reports whether m has listed r among its replicas since r has said what
-// it follows: then that is m, though r knows it by another address.
+// serves reports whether m has listed r as its replica since r last changed its source. If so, r follows m, even if
+// it uses another address for it.
 //
 // Rule: R-24.
 func (m *master) serves(r *replica) bool {
-	// A list older than the move may name r for what it was before.
+	// An older list may describe r before the change.
 	if m.infoAt <= r.confSince || m.role != replication.Master {
 		return false
 	}
@@ -173,7 +170,7 @@ func (m *master) serves(r *replica) bool {
 	return m.listed(r) != nil && !m.awaitsRole(&r.info)
 }
 
-// listed is how m lists r among its replicas, nil if it does not.
+// listed is r's entry in m's INFO, or nil.
 func (m *master) listed(r *replica) *replication.Reported {
 	for k := range m.info.Replicas {
 		rep := &m.info.Replicas[k]
@@ -184,6 +181,7 @@ func (m *master) listed(r *replica) *replication.Reported {
 	return nil
 }
 
+// isReportedAs reports whether an entry in a master's INFO names addr, by IP or by host name.
 func isReportedAs(addr replication.Addr, rep *replication.Reported) bool {
 	return rep.Port == addr.Port && (addr.HasIP(rep.Host) || equalFold(rep.Host, addr.Host))
 }
@@ -194,8 +192,8 @@ func (m *master) streamsTo(r *replica) bool {
 	return rep != nil && rep.Online
 }
 
-// followsAlias reports whether an instance that we know by the address that r
-// follows is the process that m is.
+// followsAlias reports whether r follows m's own process under another address. Repointing it would interrupt
+// replication needlessly.
 //
 // Rule: R-24.
 func (c *Core) followsAlias(m *master, r *replica) bool {
@@ -205,7 +203,7 @@ func (c *Core) followsAlias(m *master, r *replica) bool {
 	if o := m.followedBy(r); o != nil && o.runID == m.runID {
 		return true
 	}
-	// Another master's instance may bear that address: one process under two names has one run id.
+	// The address may be monitored in another group. The run ID identifies one process under both names.
 	at := replication.Addr{Host: r.info.MasterHost, Port: r.info.MasterPort}
 	if isLiteral(at.Host) {
 		at.IP = at.Host
@@ -214,9 +212,8 @@ func (c *Core) followsAlias(m *master, r *replica) bool {
 	return o != nil && o.runID == m.runID
 }
 
-// outvoted reports whether a majority of the voters announces another address in
-// our config epoch: it is not for us to point replicas to ours, which may be
-// another name of the same.
+// outvoted reports whether a majority of the voters announces another master in this Sentinel's config epoch. This
+// Sentinel must then not repoint replicas, because its own address is the likelier one to be wrong.
 //
 // Rule: R-24, E-80.
 func (c *Core) outvoted(m *master) bool {
@@ -229,10 +226,10 @@ func (c *Core) outvoted(m *master) bool {
 	return others >= quorum.Majority(m.voters())
 }
 
-// formerKept is how many addresses that a master had are remembered.
+// formerKept is how many former addresses of a master are remembered.
 const formerKept = 8
 
-// noteFormer remembers an address that the master of m had until now.
+// noteFormer remembers a former address of m, so that leftBehind recognizes replicas that still follow it.
 //
 // Rule: R-24.
 func (m *master) noteFormer(a replication.Addr) {
@@ -242,13 +239,11 @@ func (m *master) noteFormer(a replication.Addr) {
 	m.former = append(m.former, a)
 }
 
-// handoverAfter is how long the leader of a failover must have said nothing
-// before another ends its work (E-59).
+// handoverAfter is how long after a failed leader's last hello another Sentinel finishes its repointing (E-59).
 const handoverAfter = 2 * time.Second
 
-// handover reports whether the leader that announced our configuration is gone
-// and it is ours to re-point what still follows the old address, and from
-// when. No more replicas at a time than parallel-syncs.
+// handover reports whether this Sentinel must finish the repointing, because the leader that announced the current
+// configuration is gone, and from when.
 //
 // Rule: E-59.
 func (c *Core) handover(m *master) (at time.Duration, takesOver bool) {
@@ -261,7 +256,7 @@ func (c *Core) handover(m *master) (at time.Duration, takesOver bool) {
 		return 0, false
 	}
 	if !c.hasSyncSlot(m) {
-		// An INFO of one that synchronises frees the place, and lets the roles be looked at again.
+		// The INFO that frees a slot causes another check.
 		return farAway, true
 	}
 	return p.heardAt + handoverAfter, true
@@ -271,8 +266,8 @@ func (c *Core) handover(m *master) (at time.Duration, takesOver bool) {
 // which must not leave replicas on the old master permanently.
 func (c *Core) hasSyncSlot(m *master) bool { return c.syncing(m) < max(m.options.ParallelSyncs, 1) }
 
-// syncing is how many replicas synchronise with the master, or were told to
-// follow it a short while ago and may begin to.
+// syncing counts the replicas that occupy a parallel-syncs slot outside this Sentinel's own failover: those that are
+// synchronizing with m, or were pointed to it recently and may begin to.
 //
 // Rule: E-56, E-59.
 func (c *Core) syncing(m *master) int {
@@ -291,7 +286,7 @@ func (c *Core) syncing(m *master) int {
 	return n
 }
 
-// alive reports whether the peer with this run id is known and not SDOWN.
+// alive reports whether the peer with this run ID is known and not SDOWN.
 func (m *master) alive(runID string) bool {
 	p := m.findPeer(runID)
 	return p != nil && !p.sdown

@@ -7,9 +7,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A replica that follows the master by another name is left alone: the master
-// lists it, or is known under that name too. So is any replica where most others
-// announce another address. Rule: R-24.
+// A replica that follows the master under another name is not repointed if the master lists it or is known under that
+// name too. No replica is repointed if a majority announces another address.
+//
+// Rule: R-24.
 func TestNobodyRepointsByAnAlias(t *testing.T) {
 	for _, tc := range []struct {
 		name     string

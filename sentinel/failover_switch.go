@@ -9,10 +9,9 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// switchMaster makes addr the master that we watch: its replica takes its
-// place, the old master becomes a replica, all begin anew but for their
-// connections. by is the run id of the peer that announced it, "" for a
-// failover of ours.
+// switchMaster monitors addr as the master from now on. The old master becomes a replica. Every replica is rebuilt,
+// because its state refers to the old master, but keeps its connection. by is the run ID of the peer that announced
+// the switch, or "" if this Sentinel led it.
 //
 // Rule: B-731, W-27, E-56.
 func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
@@ -35,7 +34,7 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 	for _, r := range replicas {
 		if r.addr.Same(addr) {
 			if promotedLink != nil {
-				c.discard(promotedLink) // that of another name for the same address
+				c.discard(promotedLink) // two replicas had different names for this address
 			}
 			promotedLink = r.link
 			m.takeProcessOf(r)
@@ -44,11 +43,11 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 			}
 		}
 		links[r] = r.link
-		// The object goes and its link stays: orders just sent on it still have to leave (E-56, W-16).
+		// The link outlives the instance, because commands that were just queued on it must still be sent (E-56,
+		// W-16).
 		c.dismiss(&r.instance)
 	}
-	// The address is an index, a name's user and part of each description: they
-	// follow before anything is told.
+	// The address is part of the index and of every event's text, so it changes before anything is published.
 	c.changeAddr(&m.instance, addr)
 	c.reindex(m, old)
 	c.becomeMaster(m, promotedLink, &promoted)
@@ -56,7 +55,7 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 	if isMissed {
 		m.switched.wall = 0
 	}
-	for _, p := range m.peers { // what they said was about the old address (S-4)
+	for _, p := range m.peers { // their reports were about the old address (S-4)
 		p.forgetAgreement()
 		p.peerOpinion.reset()
 	}
@@ -69,8 +68,7 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 		m.endOlderHold()
 		c.newDemotedReplica(m, old, oldLink, oldID, former, oldProcess)
 	} else {
-		// The master stays where it is, on the link that becomeMaster has given it: nobody needs
-		// this one.
+		// The address is unchanged, and becomeMaster has given m another link, so the old one is unused.
 		c.discard(oldLink)
 	}
 	if endsMigration {
@@ -91,7 +89,7 @@ func (m *master) missedSwitch() bool {
 
 // publishSwitch shows the new master and its replicas to clients and peers.
 func (c *Core) publishSwitch(m *master, by string) {
-	// A peer has announced it, so it is durable there; a switch of ours is not yet.
+	// A switch that a peer has announced is on that peer's disk. This Sentinel's own must wait for its write (E-40).
 	if by != "" {
 		c.publishHeardView(m)
 	} else {
@@ -113,14 +111,12 @@ func (c *Core) newReplicaFrom(old *replica, l *link) {
 	r.identity, r.record, r.process = old.identity, old.record.Switched(min(now, old.interruptedAt)), old.process
 }
 
-// becomeMaster clears what was known of the old master. promotedLink is the link of
-// the replica that takes its place, nil if it was not known, and promoted is its
-// INFO as a master, if it has sent any.
+// becomeMaster resets the state of m that described the old master. promotedLink is the link of the replica that
+// replaces it, or nil if that server was unknown. promoted is its INFO as a master, if it has sent any.
 func (c *Core) becomeMaster(m *master, promotedLink *link, promoted *replication.Info) {
 	i := &m.instance
 	m.resetDown()
-	// The name voted for was about the old address. The epoch stays: nobody gets a
-	// second vote in it.
+	// The vote was about the old address. Its epoch is kept, so that no second vote is granted in it.
 	m.ballot.Forget(true)
 	m.election.reset()
 	m.seed = seedEvidence{}
@@ -138,7 +134,7 @@ func (c *Core) becomeMaster(m *master, promotedLink *link, promoted *replication
 	c.touch(i)
 }
 
-// rebuildReplica makes a new replica object on an existing link.
+// rebuildReplica creates a replica that uses an existing link.
 func (c *Core) rebuildReplica(m *master, addr replication.Addr, l *link) *replica {
 	r := c.newReplica(m, addr)
 	c.discard(r.link)
@@ -153,8 +149,8 @@ func (s *switched) forgetTime() { s.wall = 0 }
 type switched struct {
 	at    time.Duration // never = none
 	wall  status.Moment // the system clock at that time; 0 = none
-	by    string        // run id of the peer that announced it, "" = we did
-	count uint32        // how many there were
+	by    string        // the run ID of the peer that announced it; "" = this Sentinel led it
+	count uint32        // switches since this process started
 }
 
 // newDemotedReplica adds the previous master as a replica, with what was known about it.

@@ -17,8 +17,8 @@ import (
 
 const replicaOf1 = "role:slave\r\nmaster_host:10.0.0.1\r\nmaster_port:6379\r\nmaster_link_status:up\r\nslave_priority:100\r\n"
 
-// alone is a rig without peers, quorum 1, whose master is down and whose
-// replicas, on ports from 7000, are connected and have answered INFO.
+// alone is a rig without peers and with quorum 1. Its master is down, and its replicas, on ports from 7000, are
+// connected and have replied to INFO.
 func alone(t *testing.T, replicas int) *wires {
 	t.Helper()
 	w := newWires(t, down(around(watched("mm", "10.0.0.1", 6379, 1), replicas, 0), time.Second))
@@ -48,7 +48,7 @@ func alone(t *testing.T, replicas int) *wires {
 	return w
 }
 
-// saved lets the write that is under way succeed.
+// saved completes the write in progress.
 func (w *wires) saved() []string { return w.put(Persisted{Seq: w.c.seq}) }
 
 // promote carries a failover to reconf_slaves.
@@ -65,9 +65,10 @@ func (w *wires) promote() *master {
 	return m
 }
 
-// Nothing of a candidacy but its requests leaves before the own vote is on
-// disk, and the epoch of the failover becomes the config epoch only when the
-// promotion is proven. Rule: B-602, B-530, E-30, E-40, E-43, S-3, S-6.
+// A candidate sends only vote requests before its own vote is on disk. The
+// failover's epoch becomes the config epoch only when the promotion is confirmed.
+//
+// Rule: B-602, B-530, E-30, E-40, E-43, S-3, S-6.
 func TestActsWaitForTheDisk(t *testing.T) {
 	w := alone(t, 1)
 	m := w.c.masters[0]
@@ -98,10 +99,9 @@ func TestStrictDurability(t *testing.T) {
 	}
 }
 
-// A promotion that only CONFIG REWRITE or CLIENT KILL refuse is one all the
-// same. One whose transaction is refused is sent again, alone; refused there
-// too, it is judged by the INFO behind that: a master is one, whoever made it
-// so, any other is given up at once.
+// A promotion succeeds even if CONFIG REWRITE or CLIENT KILL fails. If the transaction is refused, SLAVEOF is
+// repeated alone. If that is refused too, the next INFO decides: a master is accepted, and a replica is abandoned
+// immediately.
 //
 // Rule: E-52, E-53, G-53.
 func TestRefusedPromotion(t *testing.T) {
@@ -151,9 +151,10 @@ func TestRefusedPromotion(t *testing.T) {
 	}
 }
 
-// One whose master has handed over to it is a master already. What the refused
-// transaction held besides is sent all the same: without CONFIG REWRITE a restart would
-// make it a replica of its own one. Rule: E-52.
+// A replica that a switchover has already promoted still gets the follow-up commands of a refused transaction.
+// Without CONFIG REWRITE, a restart would make it a replica of its own replica.
+//
+// Rule: E-52.
 func TestRefusedTransactionOfASuccessor(t *testing.T) {
 	w := alone(t, 1)
 	w.saved()
@@ -162,8 +163,10 @@ func TestRefusedTransactionOfASuccessor(t *testing.T) {
 	require.Equal(t, []string{"CONFIG REWRITE", "CLIENT KILL TYPE normal", "CLIENT KILL TYPE pubsub"}, cmds)
 }
 
-// A SLAVEOF that is repeated alone is an irreversible act as the first was: who
-// has voted for another in the meantime does not send it. Rule: E-34, E-52.
+// A repeated promotion is as irreversible as the first, so a Sentinel that has since voted for a peer does not send
+// it.
+//
+// Rule: E-34, E-52.
 func TestNoPromotionAloneWithoutLeading(t *testing.T) {
 	w := alone(t, 1)
 	w.saved()
@@ -175,9 +178,10 @@ func TestNoPromotionAloneWithoutLeading(t *testing.T) {
 	require.True(t, m.replicas[0].unconfirmedPromotion, "the first may have been carried out")
 }
 
-// A SLAVEOF whose transaction was refused is not repeated alone once a vote has
-// been given whose outcome is not known: the elected may just be promoting the
-// replica, which was a stray master when it was told. Rule: E-44, E-52.
+// A refused demotion of a stray master is not repeated after a vote whose outcome is unknown, because the new leader
+// may be promoting that server.
+//
+// Rule: E-44, E-52.
 func TestNoSlaveOfAloneAfterAVote(t *testing.T) {
 	for _, voted := range []bool{false, true} {
 		w := met(t, true)
@@ -222,8 +226,9 @@ func TestInProgressHasNoLimitOfItsOwn(t *testing.T) {
 	require.False(t, r.left)
 }
 
-// +switch-master comes at once when there is nobody else to re-point, and the
-// new master is watched on the connection that is there. Rule: W-5, W-27, B-731, E-56.
+// +switch-master is immediate if no other replica needs repointing, and the new master keeps its connection.
+//
+// Rule: W-5, W-27, B-731, E-56.
 func TestSwitchKeepsTheConnection(t *testing.T) {
 	w := alone(t, 1)
 	cmd, pub := w.to(7000, false), w.to(7000, true)
@@ -238,8 +243,9 @@ func TestSwitchKeepsTheConnection(t *testing.T) {
 	require.Contains(t, cmds, "PING", "its clocks begin anew, with a PING at once")
 }
 
-// A promoted replica that dies while others are re-pointed is the new master
-// all the same, and its SDOWN stands. Rule: E-55, W-17.
+// A promoted replica that dies while the others are repointed still becomes the master, and stays SDOWN.
+//
+// Rule: E-55, W-17.
 func TestPromotedDiesInReconf(t *testing.T) {
 	w := alone(t, 2)
 	m := w.promote()
@@ -262,8 +268,9 @@ func TestPromotedDiesInReconf(t *testing.T) {
 	require.Equal(t, stateWaitStart, m.failover.state, "and the next failover has begun")
 }
 
-// An INFO asked for before a switch and answered after it is one of the replica
-// that the switch made anew. Rule: B-731, E-50.
+// The reply to an INFO that was sent before a switch applies to the rebuilt replica.
+//
+// Rule: B-731, E-50.
 func TestInfoAnsweredAfterTheSwitch(t *testing.T) {
 	w := alone(t, 2)
 	m := w.promote()
@@ -295,7 +302,9 @@ func TestInfoAnsweredAfterTheSwitch(t *testing.T) {
 	require.True(t, r.infoPoll.isAwaited, "its own question is open")
 }
 
-// Dead replicas and peers stay, and CKQUORUM tells. Rule: W-28, B-101.
+// Dead replicas and peers stay in the lists, and CKQUORUM reports the shortfall.
+//
+// Rule: W-28, B-101.
 func TestTheDeadAreCounted(t *testing.T) {
 	w := newWires(t, down(around(watched("mm", "10.0.0.1", 6379, 2), 1, 4), time.Second))
 	w.pass(3 * time.Second)
@@ -325,8 +334,10 @@ func fleet(t *testing.T, n int) *wires {
 	return w
 }
 
-// An answer visits the instance it came from, an idle tick nobody: the cost of
-// a step does not grow with the number of instances. Rule: W-34, W-33.
+// A reply visits only its instance, and an idle tick visits none, so the cost of a step does not grow with the number
+// of instances.
+//
+// Rule: W-34, W-33.
 func TestAStepVisitsFew(t *testing.T) {
 	tier.Slow(t)
 	visits := map[int]uint64{}
@@ -360,9 +371,8 @@ func TestARepeatedHelloVisitsNobody(t *testing.T) {
 	require.Equal(t, before, w.c.visits)
 }
 
-// A master that has recovered before anything was done to its replicas is
-// spared, and the next outage begins as if there had been none; one that flaps
-// is spared three times within two failover-timeouts.
+// A master that recovers before any promotion is kept, and the next outage starts without a backoff. A flapping
+// master is kept three times within two failover timeouts.
 //
 // Rule: E-34.
 func TestRecoveredMasterIsSpared(t *testing.T) {
@@ -391,9 +401,8 @@ func TestRecoveredMasterIsSpared(t *testing.T) {
 	require.Equal(t, stateNone, elected(failover{state: stateSelectSlave}), "long ago")
 }
 
-// What has been waited for in vain wakes nobody again: a deadline that has passed
-// is due no more, whatever else keeps the failover. The rig looks after each step
-// that nobody is due again who has just acted.
+// A deadline that has passed is not due again, even if the failover still waits for something else. After each step,
+// the rig checks that no node that has just run is due again.
 //
 // Rule: S2.8.
 func TestDeadlinesThatHavePassed(t *testing.T) {
@@ -449,9 +458,10 @@ func TestDeadlinesThatHavePassed(t *testing.T) {
 	})
 }
 
-// A replica that queues whatever it is told is connected to anew once a ping
-// period, not as fast as it answers; the first time at once, however young the
-// connection, for an old master is told as soon as it is back. Rule: E-52, B-111.
+// A replica that queues every command is reconnected once per ping period, not after each reply. The first reconnect
+// is immediate even on a new connection, because an old master is demoted as soon as it returns.
+//
+// Rule: E-52, B-111.
 func TestWhoQueuesEverythingIsDialledOnceAPeriod(t *testing.T) {
 	w := alone(t, 1)
 	w.saved()
@@ -480,7 +490,9 @@ func TestWhoQueuesEverythingIsDialledOnceAPeriod(t *testing.T) {
 	require.LessOrEqual(t, w.c.lastLink-dialled, LinkID(4))
 }
 
-// In TILT no attempt goes on, so its vote for itself is kept from nobody. Rule: E-22, R-9.
+// No attempt continues during TILT, so a Sentinel's vote for itself does not lock out other candidates.
+//
+// Rule: E-22, R-9.
 func TestAVoteForOneselfBindsNobodyInTilt(t *testing.T) {
 	w := alone(t, 1)
 	m := w.c.masters[0]
@@ -509,8 +521,10 @@ func TestManyReplicasShortenAPauseOnce(t *testing.T) {
 	require.Equal(t, w.now.Mono+2*time.Second, m.election.pauseUntil)
 }
 
-// What a failover has left behind is pointed at its end neither to an address that
-// the majority does not announce nor by SLAVEOF where a cluster decides. Rule: B-724, R-24, E-82.
+// When repointing times out, remaining replicas get no SLAVEOF if a majority announces another master, or if they are
+// cluster nodes.
+//
+// Rule: B-724, R-24, E-82.
 func TestTheLastEffortIsNotForEverybody(t *testing.T) {
 	w := alone(t, 3)
 	m := w.promote()

@@ -28,10 +28,10 @@ func (r *replica) restartedSincePromotion() bool {
 	return !r.isNode() && r.runID != r.promotionSent.runID
 }
 
-// graceEnd is when a promotion stops being prompt.
+// graceEnd is when the latest promotion starts to count as late.
 func (f *failover) graceEnd() time.Duration { return f.sentAt + promotion.Grace + 1 }
 
-// awaitsClusterElection reports whether the selected node was told to request its cluster's votes.
+// awaitsClusterElection reports whether the selected node has been ordered to request its cluster's votes.
 func (f *failover) awaitsClusterElection() bool {
 	return f.promoted.isNode() && f.sentOne && !f.tookOver
 }
@@ -81,6 +81,7 @@ func (c *Core) watchPromotion(m *master) {
 	}
 }
 
+// pendingPromotion collects the facts from which promotion.Decide judges the wait for the selected replica.
 func (c *Core) pendingPromotion(m *master) promotion.Pending {
 	f := &m.failover
 	r := f.promoted
@@ -109,7 +110,7 @@ func (c *Core) isLastResort(m *master) bool {
 	f := &m.failover
 	switch {
 	case f.forced:
-		return false // without votes, this Sentinel cannot tell that its peers have moved on
+		return false // without votes, this Sentinel cannot detect that another leader has taken over
 	case c.decision(m).replica() != nil:
 		return false
 	case m.sdown, m.role == replication.Replica:
@@ -125,7 +126,8 @@ func (c *Core) isLate(r *replica) bool {
 	return !r.isNode() && c.now.Mono-r.promotionSent.at > promotion.Grace
 }
 
-// mayConfirm reports whether the master role of r completes this attempt's promotion.
+// mayConfirm reports whether the master role of r completes this attempt's promotion. It does not if r has restarted,
+// possibly without its data, or if the promotion is late and another leader may have been elected.
 func (c *Core) mayConfirm(m *master, r *replica) bool {
 	if r.restartedSincePromotion() {
 		return false
@@ -165,6 +167,7 @@ func (c *Core) tryNext(m *master, why string) {
 	c.selectAgain(m)
 }
 
+// deselect drops the selected replica, and remembers that a promotion may still reach it.
 func (c *Core) deselect(m *master) {
 	f := &m.failover
 	r := f.promoted
