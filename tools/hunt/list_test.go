@@ -97,7 +97,7 @@ var defects = []defect{
 		{"sentinel/failover.go", "if m.link.cmd.state == connClosed || m.isNode() || ", "if m.sdown || m.isNode() || "},
 	}},
 	{name: "a promotion is judged by the reply", transcript: "no-multi.txt", shows: `aborted: it replied ERR EXEC`, edits: []edit{
-		{"sentinel/failover_order.go", "	if p.order.alone {\n", `	if refused := refusal(v); refused != "" && p.order.promotes() {
+		{"sentinel/failover_order.go", "	if p.order.alone {\n", `	if refused := roleChangeError(v); refused != "" && p.order.promotes() {
 		c.tryNext(i.of, "it replied "+refused)
 		return
 	}
