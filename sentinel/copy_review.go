@@ -181,13 +181,10 @@ func (m *master) unfitTime() time.Duration {
 
 // unfitCause says why m counts as down although it responds, or returns "".
 func (m *master) unfitCause() string {
-	switch {
-	case !m.copies.unfit:
+	if !m.copies.unfit {
 		return ""
-	case m.role == replication.Replica:
-		return "the master has restarted as a replica"
 	}
-	return "the master " + m.copies.lossText
+	return diagnose.UnfitMaster(m.role == replication.Replica, m.copies.lossText)
 }
 
 // awaitsRestartCheck reports whether leases are withheld because the master may have restarted and

@@ -38,6 +38,14 @@ type DownMaster struct {
 	HasCurrentInfo   bool // it has replied to INFO on the current connection
 }
 
+// UnfitMaster returns the DataLoss of a master that has restarted as a replica, or with the given loss.
+func UnfitMaster(isReplica bool, loss string) string {
+	if isReplica {
+		return "the master has restarted as a replica"
+	}
+	return "the master " + loss
+}
+
 // Cause describes the most specific reason for the SDOWN.
 func (d *DownMaster) Cause() string {
 	responds := d.Silence <= d.DownAfter

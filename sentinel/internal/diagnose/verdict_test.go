@@ -83,6 +83,8 @@ func TestDownCause(t *testing.T) {
 		"a replica of h:1":             {IsReplica: true, MasterHost: "h", MasterPort: 1},
 		"a restart is not ruled out":   {MayHaveRestarted: true, IsSynchronous: true},
 		"may lack acknowledged writes": {MayHaveRestarted: true, IsSynchronous: true, HasCurrentInfo: true},
+		"restarted as a replica":       {DataLoss: UnfitMaster(true, "is empty")},
+		"the master is empty":          {DataLoss: UnfitMaster(false, "is empty")},
 		"waits to be promoted":         {MayHaveRestarted: true},
 	} {
 		require.Contains(t, d.Cause(), want)
