@@ -60,7 +60,7 @@ func asks(cmds []string) (n int) {
 }
 
 // On SDOWN, all peers and replicas are queried immediately. Rule: E-1, B-321, W-6.
-func TestSDownAsksAtOnce(t *testing.T) {
+func TestSDownQueriesPeersImmediately(t *testing.T) {
 	w := quorumOf3(t)
 	w.reply(7000, "INFO", resp.Str("role:slave\r\nmaster_host:10.0.0.1\r\nmaster_port:6379\r\nmaster_link_status:up\r\n"))
 	cmds := w.loseMaster()
@@ -71,7 +71,7 @@ func TestSDownAsksAtOnce(t *testing.T) {
 
 // A peer that disagrees is queried again after 100, 200, 400 and 800 ms, then every second. At most one query is in
 // flight. Rule: E-1.
-func TestAskAgain(t *testing.T) {
+func TestOpinionQueriesBackOff(t *testing.T) {
 	w := quorumOf3(t)
 	w.loseMaster()
 	p := w.c.masters[0].peers[0]
@@ -90,7 +90,7 @@ func TestAskAgain(t *testing.T) {
 }
 
 // Only (integer, bulk, integer) is a valid reply. Rule: B-322, B-332.
-func TestOnlyCleanAnswersCount(t *testing.T) {
+func TestOnlyValidOpinionsCount(t *testing.T) {
 	w := quorumOf3(t)
 	w.loseMaster()
 	p := w.c.masters[0].peers[0]
@@ -133,7 +133,7 @@ func TestOpinionsExpire(t *testing.T) {
 // A query from a peer that has not reported the master down prompts an immediate query in return.
 //
 // Rule: E-2.
-func TestAskBack(t *testing.T) {
+func TestPeerQueryPromptsAQueryInReturn(t *testing.T) {
 	w := quorumOf3(t)
 	w.loseMaster()
 	p := w.c.masters[0].peers[0]
@@ -150,7 +150,7 @@ func TestAskBack(t *testing.T) {
 // A peer whose link comes up receives a hello and, if the master is down, a query.
 //
 // Rule: E-3.
-func TestANewLinkIsUsedAtOnce(t *testing.T) {
+func TestNewPeerLinkIsUsedImmediately(t *testing.T) {
 	w := quorumOf3(t)
 	w.loseMaster()
 	w.pass(time.Second)
@@ -165,7 +165,7 @@ func TestANewLinkIsUsedAtOnce(t *testing.T) {
 
 // A peer that knows the master by another address is queried about that address. Its vote counts, but its opinion does
 // not. Rule: E-4, B-1203.
-func TestAskForTheAddressThatThePeerKnows(t *testing.T) {
+func TestQueryUsesTheAddressThatThePeerKnows(t *testing.T) {
 	w := quorumOf3(t)
 	w.c.masters[0].discoverySince = never
 	m := w.c.masters[0]

@@ -11,7 +11,7 @@ import (
 // The ping clocks pause during this Sentinel's own stall, so that it causes no timeout.
 //
 // Rule, W-20.
-func TestAStallIsNoSilence(t *testing.T) {
+func TestOwnStallCausesNoTimeout(t *testing.T) {
 	w := newWires(t, down(watched("mm", "10.0.0.1", 6379, 2), time.Second))
 	w.pass(tickEvery)
 	w.up(6379, false)

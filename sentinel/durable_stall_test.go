@@ -57,7 +57,7 @@ func TestStrictDiskThatFailsForLong(t *testing.T) {
 // This process's own stall does not count against a write, which may have returned meanwhile.
 //
 // Rule: R-18.
-func TestStallIsNoSickDisk(t *testing.T) {
+func TestOwnStallIsNoDiskStall(t *testing.T) {
 	r := newRig(t, around(watched("mm", "10.0.0.1", 6379, 2), 1, 1))
 	r.hear(helloOf(0, 5, "10.0.0.1,6379", 0))
 	r.advance(10 * time.Second)
@@ -69,7 +69,7 @@ func TestStallIsNoSickDisk(t *testing.T) {
 // dropped, and all other effects keep their order.
 //
 // Rule: E-40.
-func TestHangupDoesNotWaitForASickDisk(t *testing.T) {
+func TestHangupDoesNotWaitForAStalledDisk(t *testing.T) {
 	r := newRig(t, around(watched("mm", "10.0.0.1", 6379, 2), 1, 1))
 	m := r.c.masters[0]
 	r.hear(helloOf(0, 5, "10.0.0.1,6379", 0))

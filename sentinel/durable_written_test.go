@@ -28,7 +28,7 @@ func TestStartWithoutAWritableFile(t *testing.T) {
 }
 
 // A save that fails later has lost no vote. Rule: E-43, R-8.
-func TestALaterFailureDoesNotSilence(t *testing.T) {
+func TestLaterWriteFailureDoesNotSuspendVoting(t *testing.T) {
 	r := newRig(t, watched("mm", "10.0.0.1", 6379, 2))
 	r.do("sentinel", "flushconfig")
 	r.step(Persisted{Seq: 1, Reason: "No space left on device"})
@@ -37,7 +37,7 @@ func TestALaterFailureDoesNotSilence(t *testing.T) {
 
 // While it abstains, it starts no election, not even a manual one, because the previous process may have voted for
 // another candidate. Rule: E-45, S-2.
-func TestStartWithoutAWritableFileStandsForNoElection(t *testing.T) {
+func TestStartWithoutAWritableFileStartsNoElection(t *testing.T) {
 	boot := around(watched("mm", "10.0.0.1", 6379, 1), 1, 2)
 	boot.Masters[0].DownAfter = time.Second
 	r := newRig(t, boot)
