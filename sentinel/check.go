@@ -31,13 +31,13 @@ func (c *Core) Check() {
 	}
 	n := c.deadlines.Len()
 	for k := range min(n, checkedAtOnce) {
-		filed, filedAt := c.deadlines.At((k + int(c.visits)) % n)
-		if l, is := filed.(*link); is {
+		scheduled, scheduledAt := c.deadlines.At((k + int(c.visits)) % n)
+		if l, is := scheduled.(*link); is {
 			l.checkDowns()
 		}
 		// Texts are made only where something is wrong: this runs after each step.
-		if due := c.exactDue(filed); filedAt > due && filedAt > due+c.alignmentSlack(filed) {
-			invariant.That(false, "S2.8", "%s is scheduled for %v but due at %v", nodeText(filed), filedAt, due)
+		if due := c.exactDue(scheduled); scheduledAt > due && scheduledAt > due+c.alignmentSlack(scheduled) {
+			invariant.That(false, "S2.8", "%s is scheduled for %v but due at %v", nodeText(scheduled), scheduledAt, due)
 		}
 	}
 }
@@ -72,7 +72,10 @@ func (c *Core) alignmentSlack(n node) time.Duration {
 	if i, is := n.(*instance); is {
 		l, ok = i.link, true
 	}
-	if !ok || len(c.conns) < crowded/2 && len(l.users) < 2 {
+	if !ok {
+		return 0
+	}
+	if len(c.conns) < crowded/2 && len(l.users) < 2 { // a small core does not align the turns of an unshared link
 		return 0
 	}
 	return c.params.InfoPeriod / 20

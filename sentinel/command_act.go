@@ -48,7 +48,7 @@ func (p *pendingMonitor) due(*Core) time.Duration { return p.until }
 // Rule: K-2.8, R-3, R-10.
 func (c *Core) monitor(in Request) {
 	name, host := string(in.Args[2]), string(in.Args[3])
-	port, size, errorReply := cmdargs.ParseMonitor(in.Args[4], in.Args[5])
+	port, quorum, errorReply := cmdargs.ParseMonitor(in.Args[4], in.Args[5])
 	if errorReply != "" {
 		c.refuse(in.ID, errorReply)
 		return
@@ -66,7 +66,7 @@ func (c *Core) monitor(in Request) {
 		return
 	}
 	p := &pendingMonitor{
-		id: in.ID, name: name, host: host, port: int(port), quorum: size,
+		id: in.ID, name: name, host: host, port: int(port), quorum: quorum,
 		until: c.now.Mono + monitorPatience,
 	}
 	if addr.IP != "" {
@@ -112,8 +112,9 @@ func (c *Core) monitorResolved(in Resolved) {
 func (c *Core) finishMonitor(p *pendingMonitor, addr replication.Addr) {
 	c.monitors = slices.DeleteFunc(c.monitors, func(o *pendingMonitor) bool { return o == p })
 	c.drop(p)
+	isNameForbidden := !c.resolveHostnames && !isLiteral(p.host) // the setting can change during the lookup
 	switch {
-	case addr.IP == "" || !c.resolveHostnames && !isLiteral(p.host):
+	case addr.IP == "" || isNameForbidden:
 		c.refuse(p.id, cmdargs.InvalidAddress)
 		return
 	case c.nameTaken(p.name):
@@ -178,9 +179,9 @@ func (c *Core) flushConfig(in Request) {
 //
 // Rule: K-2.3, K-10.
 func (c *Core) isMasterDown(in Request) {
-	port, ok := resp.ParseInt(in.Args[3])
-	epoch, alsoOK := resp.ParseInt(in.Args[4])
-	if !ok || !alsoOK {
+	port, validPort := resp.ParseInt(in.Args[3])
+	epoch, validEpoch := resp.ParseInt(in.Args[4])
+	if !validPort || !validEpoch {
 		c.refuse(in.ID, textNotNumber)
 		return
 	}

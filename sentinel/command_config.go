@@ -49,7 +49,7 @@ func (c *Core) configSet(in Request) {
 		c.refuse(in.ID, errorReply)
 		return
 	}
-	user, pass, told := c.peerUser, c.peerPass, c.announced()
+	user, pass, announced := c.peerUser, c.peerPass, c.announced()
 	c.change()
 	for _, key := range change.Keys {
 		c.applySetting(key, change.To)
@@ -58,7 +58,7 @@ func (c *Core) configSet(in Request) {
 	if user != c.peerUser || pass != c.peerPass {
 		c.reloginPeers()
 	}
-	if told != c.announced() {
+	if announced != c.announced() {
 		c.movedAt = c.now.Mono
 		for _, m := range c.masters {
 			c.helloAll(m)
@@ -122,11 +122,11 @@ func (c *Core) announced() [3]string {
 // announceNames changes the form of all addresses that are shown and saved.
 //
 // Rule: B-1121.
-func (c *Core) announceNames(names bool) {
-	if c.announceHostnames == names {
+func (c *Core) announceNames(useNames bool) {
+	if c.announceHostnames == useNames {
 		return
 	}
-	c.announceHostnames = names
+	c.announceHostnames = useNames
 	for _, m := range c.masters {
 		m.invalidateSaved()
 		c.publishView(m)

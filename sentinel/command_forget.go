@@ -1,13 +1,13 @@
 package sentinel
 
 import (
-	"strings"
 	"time"
 
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/cmdargs"
 	"gosentinel/sentinel/internal/forwarding"
 	"gosentinel/sentinel/internal/refusal"
 )
@@ -28,24 +28,21 @@ func (c *Core) forgetCommand(in Request) {
 	if isLocal(in) {
 		words = words[:len(words)-1]
 	}
-	force := len(words) > 1 && equalFold(string(words[len(words)-1]), "FORCE")
-	if force {
-		words = words[:len(words)-1]
-	}
-	switch kind := strings.ToUpper(string(words[0])); {
-	case kind == "SENTINEL" && len(words) == 2:
-		c.forgetSentinel(in, string(words[1]), force)
-	case kind == "REPLICA" && len(words) == 3:
-		c.forgetReplica(in, string(words[1]), words[2], force)
-	default:
+	args, ok := cmdargs.ParseForget(words)
+	switch {
+	case !ok:
 		c.refuse(in.ID, "ERR syntax error")
+	case args.IsReplica:
+		c.forgetReplica(in, args.Host, args.Port, args.Force)
+	default:
+		c.forgetSentinel(in, args.RunID, args.Force)
 	}
 }
 
 // forgetReplica forgets a replica that its master does not list.
 //
 // Rule: G-60.
-func (c *Core) forgetReplica(in Request, host string, port []byte, force bool) {
+func (c *Core) forgetReplica(in Request, host, port string, force bool) {
 	m := c.masterOrRefuse(in)
 	if m == nil {
 		return
@@ -88,7 +85,7 @@ func (c *Core) forgetSentinel(in Request, id string, force bool) {
 		masters = []*master{m}
 	}
 	// All are looked at before any is forgotten.
-	var gone []*peer
+	var targets []*peer
 	for _, m := range masters {
 		p := m.findPeer(id)
 		if p == nil {
@@ -98,14 +95,14 @@ func (c *Core) forgetSentinel(in Request, id string, force bool) {
 			c.refuse(in.ID, why.String())
 			return
 		}
-		gone = append(gone, p)
+		targets = append(targets, p)
 	}
-	if len(gone) == 0 {
+	if len(targets) == 0 {
 		c.refuse(in.ID, forwarding.NoSuchSentinel)
 		return
 	}
 	w := &ackWaiter{id: in.ID, saved: true, force: force}
-	for _, p := range gone {
+	for _, p := range targets {
 		c.logLine(event.LevelNotice, "Sentinel "+p.runID+" of '"+p.of.name+"' removed by SENTINEL FORGET")
 		c.removePeer(p)
 		c.forward(w, p.of, in, forwarding.Command{Kind: forwarding.ForgetSentinel, RunID: id})

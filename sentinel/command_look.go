@@ -5,6 +5,7 @@ import (
 
 	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/internal/replies"
 	"gosentinel/sentinel/internal/resptable"
 )
 
@@ -42,7 +43,9 @@ func CanLook(cmd *command.Command) bool { return handlers[cmd.FullName].look != 
 // Rule: K-2.1, K-3, K-4, E-40.
 func (c *Core) Look(dst []byte, now Stamp, cmd *command.Command, args [][]byte, proto int) ([]byte, bool) {
 	h := handlers[cmd.FullName]
-	if h.look == nil || c.seq > c.durableSeq || c.dying || now.Mono-c.lastTick > tickEvery+stallMin {
+	hasUnsavedState := c.seq > c.durableSeq                // a step can hold the reply until the write has returned
+	isTickLate := now.Mono-c.lastTick > tickEvery+stallMin // the next step may detect a stall and enter TILT
+	if h.look == nil || hasUnsavedState || c.dying || isTickLate {
 		return dst, false
 	}
 	if text := h.look(look{resptable.Table{Text: dst, Proto: proto}, c, max(now.Mono, c.now.Mono), args}); text != nil {
@@ -147,14 +150,5 @@ func (l look) info() []byte {
 	if len(l.c.masters) > lookLines {
 		return nil
 	}
-	const room = len("$2147483647\r\n")
-	var header [room]byte
-	start := len(l.Text)
-	l.Text = append(l.Text, header[:]...)
-	l.Text = l.c.infoSection(l.Text, l.at)
-	size := len(l.Text) - start - room
-	head := resp.AppendHeader(header[:0], '$', int64(size))
-	copy(l.Text[start:], head)
-	copy(l.Text[start+len(head):], l.Text[start+room:])
-	return append(l.Text[:start+len(head)+size], '\r', '\n')
+	return replies.EndBulk(l.c.infoSection(replies.StartBulk(l.Text), l.at), len(l.Text))
 }

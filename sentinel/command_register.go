@@ -2,16 +2,16 @@ package sentinel
 
 import (
 	"slices"
-	"strconv"
 	"time"
 
 	"gosentinel/conf"
 	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/rules/membership"
-	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/cmdargs"
 	"gosentinel/sentinel/internal/hello"
 	"gosentinel/sentinel/internal/refusal"
+	"gosentinel/sentinel/internal/replies"
 	"gosentinel/sentinel/status"
 )
 
@@ -35,7 +35,7 @@ func (c *Core) registerCommand(in Request) {
 	port, validPort := hello.ParsePort(string(in.Args[4]))
 	addr, validHost := c.address(string(in.Args[3]), port)
 	runID := string(in.Args[5])
-	conditions, validConditions := parseConditions(in.Args[6:])
+	conditions, validConditions := cmdargs.ParseConditions(in.Args[6:])
 	switch {
 	case m.ofCluster() && m.shard == nil:
 		c.refuse(in.ID, "ERR SENTINEL REGISTER is not supported for a Redis Cluster node that is monitored as a master")
@@ -48,43 +48,33 @@ func (c *Core) registerCommand(in Request) {
 	default:
 		c.recordConditions(m, addr, runID, conditions)
 		role, reason := c.register(m, addr, runID)
-		reply := c.registration(m, role, refusal.Text(reason), c.reliance(m, addr, runID))
+		reply := c.registration(m)
+		reply.Role, reply.Reason, reply.Reliance = role, refusal.Text(reason), c.reliance(m, addr, runID)
 		if m.shard != nil {
-			reply.Elems = append(reply.Elems, resp.Str("standing"), resp.Str(string(c.nodeStanding(m, addr))), resp.Str("master-id"), resp.Str(m.shard.owner))
+			reply.Standing, reply.MasterID = c.nodeStanding(m, addr), m.shard.owner
 		}
-		c.reply(in.ID, reply)
+		c.reply(in.ID, reply.Reply())
 	}
 }
 
-func (c *Core) registration(m *master, role membership.Role, reason string, reliance membership.Reliance) resp.Value {
-	var peers []resp.Value
+func (c *Core) registration(m *master) replies.Registration {
+	reply := replies.Registration{
+		SentinelID: c.myID, Voters: m.voters(), Quorum: m.options.Quorum,
+		SyncReplicas: m.sync.record.Replicas, IsFailingOver: m.failover.state != stateNone,
+	}
 	for _, p := range m.peers {
 		if p.proven() {
-			peers = append(peers, resp.Str(c.replicaName(p.addr)))
+			reply.Peers = append(reply.Peers, c.replicaName(p.addr))
 		}
 	}
-	failover := "no"
-	if m.failover.state != stateNone {
-		failover = "yes"
+	if m.final.runID == m.runID { // the final offset of an earlier process means nothing for this one
+		reply.FinalOffset = m.final.offset
 	}
-	fields := []resp.Value{
-		resp.Str("id"), resp.Str(c.myID), resp.Str("role"), resp.Str(string(role)), resp.Str("reason"), resp.Str(reason),
-		resp.Str("voters"), resp.Str(itoa(m.voters())), resp.Str("failover"), resp.Str(failover), resp.Str("peers"), resp.List(peers...),
-		resp.Str("reliance"), resp.Str(string(reliance)), resp.Str("sync-replicas"), resp.Str(itoa(m.sync.record.Replicas)),
-		resp.Str("quorum"), resp.Str(itoa(m.options.Quorum)),
+	reply.NewestRevision, _ = c.newestRevision(m)
+	if memory := m.currentInstance().resources(); memory != nil {
+		reply.MasterLimit = memory.MaxMemoryBytes
 	}
-	if m.final.offset != "" && m.final.runID == m.runID {
-		fields = append(fields, resp.Str(membership.FinalOffset), resp.Str(m.final.offset))
-	}
-	newest, _ := c.newestRevision(m)
-	if newest > 0 {
-		fields = append(fields, resp.Str(membership.NewestRevision), resp.Str(strconv.FormatInt(newest, 10)))
-	}
-	memory := m.currentInstance().resources()
-	if memory != nil && memory.MaxMemoryBytes > 0 {
-		fields = append(fields, resp.Str(membership.MasterLimit), resp.Str(strconv.FormatInt(memory.MaxMemoryBytes, 10)))
-	}
-	return resp.Pairs(fields...)
+	return reply
 }
 
 // nodeStanding says what the start of the node at an address would mean for its shard.
@@ -197,8 +187,9 @@ func (c *Core) whyPending(i *instance, runID string) refusal.Reason {
 //
 // Rule: M-3.
 func (c *Core) admitApplicant(m *master, addr replication.Addr, runID string) refusal.Reason {
-	m.applicants = slices.DeleteFunc(m.applicants, func(g *guide) bool { return g.over && c.now.Mono > g.asked+applicantTTL+selectMax })
-	k := slices.IndexFunc(m.applicants, func(g *guide) bool { return g.addr.Same(addr) })
+	isExpired := func(query *guide) bool { return query.over && c.now.Mono > query.asked+applicantTTL+selectMax }
+	m.applicants = slices.DeleteFunc(m.applicants, isExpired)
+	k := slices.IndexFunc(m.applicants, func(query *guide) bool { return query.addr.Same(addr) })
 	switch {
 	case c.isUndeclared(m.options.Servers, addr):
 		return refusal.PendingUndeclared
@@ -212,11 +203,11 @@ func (c *Core) admitApplicant(m *master, addr replication.Addr, runID string) re
 	case !m.applicants[k].over:
 		return refusal.PendingCheck
 	}
-	g := m.applicants[k]
-	source, _ := c.addressAsKnown(g.info.MasterHost, g.info.MasterPort)
+	query := m.applicants[k]
+	source, _ := c.addressAsKnown(query.info.MasterHost, query.info.MasterPort)
 	applicant := membership.Applicant{
-		RunID: runID, Info: &g.info, FollowsMaster: source.Same(m.addr),
-		SharesHistory: m.isGroupReplID(g.info.ReplID),
+		RunID: runID, Info: &query.info, FollowsMaster: source.Same(m.addr),
+		SharesHistory: m.isGroupReplID(query.info.ReplID),
 	}
 	reason := refusal.Quote(applicant.Refusal())
 	if reason == nil {
@@ -224,9 +215,9 @@ func (c *Core) admitApplicant(m *master, addr replication.Addr, runID string) re
 		c.learnReplica(m, replication.Reported{Host: addr.Host, Port: addr.Port})
 		return refusal.PendingRegistered
 	}
-	if c.now.Mono > g.asked+applicantTTL {
+	if c.now.Mono > query.asked+applicantTTL {
 		c.renewLookup(addr.Host)
-		m.applicants[k] = c.queryAside(m, c.names.Rotate(addr, g.round+1), g.round+1)
+		m.applicants[k] = c.queryAside(m, c.names.Rotate(addr, query.round+1), query.round+1)
 	}
 	return reason
 }

@@ -1,14 +1,14 @@
 package sentinel
 
 import (
-	"strconv"
+	"cmp"
 	"time"
 
 	"gosentinel/conf"
 	"gosentinel/internal/wire/escape"
 	"gosentinel/internal/wire/resp"
-	"gosentinel/replication"
 	"gosentinel/sentinel/internal/failovertext"
+	"gosentinel/sentinel/internal/replies"
 	"gosentinel/sentinel/internal/resptable"
 )
 
@@ -26,33 +26,33 @@ func (c *Core) printer() printer { return printer{&c.table, c, c.now.Mono} }
 //
 // Rule: K-2.1.
 func (c *Core) showMasters(in Request) {
-	l := c.printer()
-	l.masters()
-	c.reply(in.ID, resp.List(l.Maps()...))
+	t := c.printer()
+	t.masters()
+	c.reply(in.ID, resp.List(t.Maps()...))
 }
 
-func (l printer) masters() {
-	for _, m := range l.c.masters {
-		l.master(m)
+func (t printer) masters() {
+	for _, m := range t.c.masters {
+		t.master(m)
 	}
 }
 
 // showMaster describes one master.
 func (c *Core) showMaster(in Request) {
 	if m := c.masterOrRefuse(in); m != nil {
-		l := c.printer()
-		l.master(m)
-		c.reply(in.ID, l.Maps()[0])
+		t := c.printer()
+		t.master(m)
+		c.reply(in.ID, t.Maps()[0])
 	}
 }
 
 // showReplicas lists the replicas that want to be known.
 func (c *Core) showReplicas(in Request) { c.showThose(in, printer.replicas) }
 
-func (l printer) replicas(m *master) {
-	for _, r := range m.listedReplicas(l.at) {
+func (t printer) replicas(m *master) {
+	for _, r := range m.listedReplicas(t.at) {
 		if r.isAnnounced() {
-			l.replica(r)
+			t.replica(r)
 		}
 	}
 }
@@ -60,18 +60,18 @@ func (l printer) replicas(m *master) {
 // showPeers lists the other Sentinels.
 func (c *Core) showPeers(in Request) { c.showThose(in, printer.peers) }
 
-func (l printer) peers(m *master) {
-	for _, p := range m.listedPeers(l.at) {
-		l.peer(p)
+func (t printer) peers(m *master) {
+	for _, p := range m.listedPeers(t.at) {
+		t.peer(p)
 	}
 }
 
 // showThose lists what a master has.
-func (c *Core) showThose(in Request, those func(printer, *master)) {
+func (c *Core) showThose(in Request, writeRows func(printer, *master)) {
 	if m := c.masterOrRefuse(in); m != nil {
-		l := c.printer()
-		those(l, m)
-		c.reply(in.ID, resp.List(l.Maps()...))
+		t := c.printer()
+		writeRows(t, m)
+		c.reply(in.ID, resp.List(t.Maps()...))
 	}
 }
 
@@ -142,15 +142,12 @@ func (t printer) replica(r *replica) {
 	t.common(&r.instance)
 	t.info(&r.instance)
 	t.Int("master-link-down-time", ms(r.info.LinkDown))
-	status, host := "err", "?"
+	status := "err"
 	if r.info.LinkUp {
 		status = "ok"
 	}
-	if r.info.MasterHost != "" {
-		host = r.info.MasterHost
-	}
 	t.Str("master-link-status", status)
-	t.Str("master-host", host)
+	t.Str("master-host", cmp.Or(r.info.MasterHost, "?"))
 	t.Int("master-port", int64(r.info.MasterPort))
 	t.Int("slave-priority", int64(r.info.Priority))
 	t.Int("slave-repl-offset", r.info.Offset)
@@ -163,10 +160,7 @@ func (t printer) peer(p *peer) {
 	t.common(&p.instance)
 	t.Int("last-hello-message", ms(t.at-p.heardAt))
 	leader, epoch := p.voteAt(t.c, t.at)
-	if leader == "" {
-		leader = "?"
-	}
-	t.Str("voted-leader", string(leader))
+	t.Str("voted-leader", cmp.Or(string(leader), "?"))
 	t.Epoch("voted-leader-epoch", epoch)
 	t.EndRow()
 }
@@ -321,52 +315,19 @@ func (c *Core) showInfo(in Request) {
 //
 // Rule: K-3, R-8.
 func (c *Core) infoSection(b []byte, now time.Duration) []byte {
-	line := func(key string, n int64) {
-		b = append(b, key...)
-		b = strconv.AppendInt(b, n, 10)
-		b = append(b, '\r', '\n')
-	}
-	tilt, since := int64(0), int64(-1)
-	if c.tilt {
-		tilt, since = 1, int64((now-c.tiltAt)/time.Second)
-	}
-	b = append(b, "# Sentinel\r\n"...)
-	line("sentinel_masters:", int64(len(c.masters)))
-	line("sentinel_tilt:", tilt)
-	line("sentinel_tilt_since_seconds:", since)
-	line("sentinel_total_tilt:", int64(c.tilts))
-	line("sentinel_running_scripts:", int64(c.scripts.Running()))
-	line("sentinel_scripts_queue_length:", int64(len(c.scripts.Jobs())))
-	line("sentinel_simulate_failure_flags:", int64(c.simulate))
-	if c.saveError != "" {
-		b = append(append(append(b, "gosentinel_save_error:"...), c.saveError...), '\r', '\n')
-	}
-	for i, m := range c.masters {
-		status := "ok"
-		switch {
-		case m.odown:
-			status = "odown"
-		case m.sdown:
-			status = "sdown"
+	b = replies.Info{
+		Masters: len(c.masters), IsTilted: c.tilt, TiltedFor: now - c.tiltAt, Tilts: c.tilts, SaveError: c.saveError,
+		RunningScripts: c.scripts.Running(), QueuedScripts: len(c.scripts.Jobs()), SimulatedFailures: int(c.simulate),
+	}.Append(b)
+	for k, m := range c.masters {
+		line := replies.InfoMaster{
+			Index: k, Name: m.name, Host: m.addr.Shown(c.announceHostnames), Port: m.addr.Port,
+			IsSDown: m.sdown, IsODown: m.odown, Replicas: len(m.listedReplicas(now)), Sentinels: m.knownVoters(),
 		}
-		b = append(b, "master"...)
-		b = strconv.AppendInt(b, int64(i), 10)
-		b = append(append(b, ":name="...), m.name...)
-		b = append(append(b, ",status="...), status...)
-		b = appendAddress(append(b, ",address="...), m.addr, c.announceHostnames)
-		b = strconv.AppendInt(append(b, ",slaves="...), int64(len(m.listedReplicas(now))), 10)
-		sentinels := m.knownVoters()
-		if now < m.unlistedUntil {
-			sentinels = 1
+		if now < m.unlistedUntil { // just after RESET, the listings show no peers either
+			line.Sentinels = 1
 		}
-		b = strconv.AppendInt(append(b, ",sentinels="...), int64(sentinels), 10)
-		b = append(b, '\r', '\n')
+		b = line.Append(b)
 	}
 	return b
-}
-
-// appendAddress writes an address as INFO does: without brackets.
-func appendAddress(b []byte, a replication.Addr, hostnames bool) []byte {
-	b = append(append(b, a.Shown(hostnames)...), ':')
-	return strconv.AppendInt(b, int64(a.Port), 10)
 }

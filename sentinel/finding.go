@@ -101,7 +101,7 @@ func (c *Core) rejections(m *master) string {
 		}
 	}
 	if len(m.replicas) == 0 {
-		return "no replicas are known"
+		return diagnose.NoReplicasKnown
 	}
 	return strings.Join(reasons, "; ")
 }
@@ -123,7 +123,8 @@ func (c *Core) showFindings(in Request) {
 	}
 	l := c.printer()
 	for _, f := range c.processFindings() {
-		if f.Subject.Role == diagnose.RoleSelf || len(in.Args) < 3 || string(in.Args[2]) == f.Subject.Master {
+		isRequested := len(in.Args) < 3 || string(in.Args[2]) == f.Subject.Master
+		if isRequested || f.Subject.Role == diagnose.RoleSelf { // a problem of this Sentinel affects every master
 			l.finding(f, 0)
 		}
 	}

@@ -1,11 +1,15 @@
 package sentinel
 
 import (
+	"slices"
+
 	"gosentinel/conf"
+	"gosentinel/internal/rules/advice"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/forwarding"
 	"gosentinel/sentinel/internal/refusal"
+	"gosentinel/sentinel/status"
 )
 
 // This file gathers the facts for package diagnose. It runs for every overview, so it formats nothing
@@ -169,4 +173,111 @@ func (c *Core) hostFacts(m *master) (all []diagnose.Host) {
 		}
 	})
 	return all
+}
+
+// hasBrokenLink reports whether r responds, but does not replicate from a working master.
+//
+// Rule: O-141.
+func (c *Core) hasBrokenLink(r *replica) bool {
+	responds := !r.sdown && r.connected() && r.infoAt != never
+	linkDown := r.role == replication.Replica && !r.info.LinkUp && !r.info.Syncing && !r.info.Loading
+	if !responds || !linkDown {
+		return false
+	}
+	m := r.of
+	return !m.sdown && !m.loading() && m.failover.state == stateNone && c.unreachable(m) == nil
+}
+
+// lostSpare returns a replica whose absence leaves a synchronous group without a spare member, or nil.
+func (c *Core) lostSpare(m *master, members []status.SyncMember) *replica {
+	var absent *replica
+	valid := 0
+	for _, r := range m.replicas {
+		isValid := slices.ContainsFunc(members, func(member status.SyncMember) bool { return member.RunID == r.runID && member.Valid() })
+		switch {
+		case isValid:
+			valid++
+		case r.sdown, c.mayJoin(&r.instance): // a supervisor sets priority 0 before it stops its server
+			absent = r
+		}
+	}
+	if valid > m.sync.record.Replicas {
+		return nil
+	}
+	return absent
+}
+
+// holdsOtherDataSet reports whether r replicates a history that is unrelated to its master's.
+func (r *replica) holdsOtherDataSet() bool {
+	// A stopped replica's last INFO still shows a working link, while failovers give the master new IDs.
+	if !r.reportedOnThisConnection() || r.role != replication.Replica || !r.info.LinkUp {
+		return false
+	}
+	own, master := &r.info, &r.of.info
+	if own.ReplID == "" || master.ReplID == "" {
+		return false
+	}
+	return own.ReplID != master.ReplID && own.ReplID != master.ReplID2 && own.ReplID2 != master.ReplID
+}
+
+// This file gives the package advice its facts.
+//
+// Rule: O-142.
+
+// advised describes the group of m for the steps of its findings.
+func (c *Core) advised(m *master) advice.Group {
+	g := advice.Group{Name: m.familyName(), IsCluster: m.shard != nil, Deployment: advice.SelfManaged}
+	if m.hasSupervisedServer() {
+		g.Deployment = c.supervisedDeployment(m)
+	}
+	return g
+}
+
+// renewalGroup returns the group whose tools renew this Sentinel's certificate.
+func (c *Core) renewalGroup() advice.Group {
+	// init and the chart give each group its own Sentinels.
+	isOneCluster := len(c.clusters) == 1 && len(c.masters) > 0 && len(c.masters) == len(c.clusters[0].shards)
+	if (len(c.masters) != 1 && !isOneCluster) || !c.expectsSupervisors(c.masters[0]) {
+		return advice.Group{Deployment: advice.SelfManaged}
+	}
+	m := c.masters[0]
+	return advice.Group{Name: m.familyName(), Deployment: c.supervisedDeployment(m)}
+}
+
+// supervisedDeployment tells init from a set-up, such as the Compose file, that only uses its supervisor.
+func (c *Core) supervisedDeployment(m *master) advice.Deployment {
+	deployment := advice.SupervisedAt(m.addr.Shown(c.announceHostnames))
+	hasFilesOfInit := c.general.StateFile != "" && c.signsHellos()
+	if deployment == advice.Init && !hasFilesOfInit {
+		return advice.SelfManaged
+	}
+	return deployment
+}
+
+// respondingNode returns a master that is up and that the other nodes know, or else the first master.
+func (rc *redisCluster) respondingNode() *instance {
+	for _, m := range rc.shards {
+		at := m.currentInstance()
+		node := rc.nodeAt(at.addr)
+		if !at.sdown && node != nil && !node.Missing {
+			return at
+		}
+	}
+	return rc.shards[0].currentInstance()
+}
+
+// Access is the input that says whether clients must authenticate to this Sentinel. The ACL users
+// decide that, and the core does not have them. Until the first such input, it goes by requirepass.
+type Access struct{ LoginRequired bool }
+
+func (Access) isInput() {}
+
+// acceptsAnonymous reports whether a client can send commands without a password.
+//
+// Rule: G-9.
+func (c *Core) acceptsAnonymous() bool {
+	if c.accessKnown {
+		return !c.access.LoginRequired
+	}
+	return c.general.DefaultPassword() == ""
 }

@@ -25,23 +25,8 @@ type promotionRisk struct {
 
 // lostWrites outlasts a change of master.
 type lostWrites struct {
-	record lostwrites.Record
-	// stream is that of the latest accepted master process, and server its address.
-	stream lostwrites.Stream
-	server replication.Addr
-	// takeover compares the present master with the one before, which may still return with more.
-	takeover     lostwrites.Takeover
-	formerServer replication.Addr
-	isReported   bool
-	hasReturned  bool // the former server has replicated since, so its files are no evidence
-	// switched is what was known when another server was announced, until that has replied to INFO.
-	switched replacedMaster
-}
-
-// replacedMaster has the fields of a Takeover that a switch erases.
-type replacedMaster struct {
-	divergedAt, servedUntil time.Duration
-	wasUnreachable          bool // for a quorum, from divergedAt on
+	record  lostwrites.Record
+	tracker lostwrites.Tracker
 }
 
 // noteOutdatedReplicas remembers the replicas that are not known to have the data of a missing master.
@@ -95,7 +80,9 @@ func (c *Core) noteReplacement(m *master, addr replication.Addr) {
 		missed = r.missedBeforeFailure()
 	}
 	served := m.lastResponse()
-	m.lostWrites.switched = replacedMaster{divergedAt: served - missed, servedUntil: served, wasUnreachable: m.odown && missed <= diagnose.LinkAgeMargin}
+	m.lostWrites.tracker.Switch = lostwrites.Switch{
+		DivergedAt: served - missed, ServedUntil: served, WasUnreachable: m.odown && missed <= diagnose.LinkAgeMargin,
+	}
 }
 
 // recordRisk reports what was known against the server at addr, which is becoming the master.
@@ -110,17 +97,16 @@ func (c *Core) recordRisk(m *master, addr replication.Addr) {
 
 // observeWrites takes the INFO of an accepted master.
 func (c *Core) observeWrites(m *master) {
-	w, in := &m.lostWrites, &m.info
-	if w.stream.RunID != "" && w.stream.RunID != in.RunID {
-		w.takeover, w.formerServer, w.isReported, w.hasReturned = c.newTakeover(m), w.server, false, false
+	tracker := &m.lostWrites.tracker
+	if tracker.IsNewProcess(m.info.RunID) {
+		tracker.StartTakeover(c.newTakeover(m))
 		c.reportTakeover(m)
 	}
-	w.stream.Observe(in, m.infoText, c.now.Mono)
-	w.server, w.switched = m.addr, replacedMaster{}
+	tracker.ObserveMaster(m.addr, &m.info, m.infoText, c.now.Mono)
 }
 
 func (c *Core) newTakeover(m *master) lostwrites.Takeover {
-	w, first := &m.lostWrites, replication.ProcessOf(&m.info)
+	tracker, first := &m.lostWrites.tracker, replication.ProcessOf(&m.info)
 	if m.copies.first.RunID == first.RunID {
 		first = m.copies.first // clients may have written since it restarted
 	}
@@ -129,43 +115,31 @@ func (c *Core) newTakeover(m *master) lostwrites.Takeover {
 		hellos.Bytes += int64(len(resp.AppendCommand(nil, command...)))
 	}
 	hellos.Bytes += hellos.Bytes / 4 // a peer's address may be longer, and the master adds its own pings
-	if w.switched.wasUnreachable {
+	if tracker.Switch.WasUnreachable {
 		hellos.Reaching = max(0, m.voters()-m.options.Quorum)
 	}
-	isSameServer := w.server.Same(m.addr)
+	isSameServer := tracker.Server.Same(m.addr)
 	return lostwrites.Takeover{
-		Former: w.stream, Kept: bestcopy.OffsetIn(w.stream.ReplID, &m.info), Keys: first.Keys, AOFSize: first.AOFSize, AOFBase: m.info.AOFBaseSize, KeepsBase: m.process.version.Major > 6, At: c.now.Mono,
-		IsRestart: isSameServer || m.process.startedAt > w.switched.servedUntil, IsSameServer: isSameServer, IsSynchronous: m.synchronous(),
-		DivergedAt: w.switched.divergedAt, ServedUntil: w.switched.servedUntil, Hellos: hellos,
+		Former: tracker.Stream, Kept: bestcopy.OffsetIn(tracker.Stream.ReplID, &m.info), At: c.now.Mono,
+		Keys: first.Keys, AOFSize: first.AOFSize, AOFBase: m.info.AOFBaseSize, KeepsBase: m.process.version.Major > 6,
+		IsRestart:    isSameServer || m.process.startedAt > tracker.Switch.ServedUntil,
+		IsSameServer: isSameServer, IsSynchronous: m.synchronous(),
+		DivergedAt: tracker.Switch.DivergedAt, ServedUntil: tracker.Switch.ServedUntil, Hellos: hellos,
 	}
 }
 
 // observeFormerMaster takes a replica's INFO. Only the return of an isolated master shows what it has accepted.
 func (c *Core) observeFormerMaster(r *replica) {
-	w := &r.of.lostWrites
-	former := &w.takeover.Former
-	switch {
-	case former.RunID == "":
-		return
-	case former.RunID == r.info.RunID && former.ReplID == r.info.ReplID:
-		former.Observe(&r.info, r.infoText, c.now.Mono)
-	case r.addr.Same(w.formerServer) && r.info.Role == replication.Master && r.info.RunID != former.RunID && !w.hasReturned:
-		w.takeover.ReturnedAOFSize = r.info.AOFSize
-	default:
-		w.hasReturned = w.hasReturned || (r.addr.Same(w.formerServer) && r.info.LinkUp)
-		return
+	if r.of.lostWrites.tracker.ObserveOther(r.addr, &r.info, r.infoText, c.now.Mono) {
+		c.reportTakeover(r.of)
 	}
-	c.reportTakeover(r.of)
 }
 
 func (c *Core) reportTakeover(m *master) {
-	w := &m.lostWrites
-	evidence := w.takeover.Evidence()
-	if evidence == "" || w.isReported {
-		return
+	t := &m.lostWrites.tracker
+	if evidence := t.TakeEvidence(); evidence != "" {
+		c.recordLostWrites(m, diagnose.WriteLoss{Former: t.FormerServer, Successor: m.addr, IsRestart: t.Takeover.IsSameServer, Evidence: evidence})
 	}
-	w.isReported = true
-	c.recordLostWrites(m, diagnose.WriteLoss{Former: w.formerServer, Successor: m.addr, IsRestart: w.takeover.IsSameServer, Evidence: evidence})
 }
 
 func (c *Core) recordLostWrites(m *master, loss diagnose.WriteLoss) {
@@ -196,7 +170,8 @@ const lossWord = "LOSS"
 // shareLostWrites is needed because only the leader, or the Sentinel that demotes the former master, may have the evidence.
 func (c *Core) shareLostWrites(p *peer) {
 	record := p.of.lostWrites.record
-	if record.IsCurrent(c.now.Wall) && p.connected() && p.link.isGosentinel && !p.mute() && !p.link.full() {
+	canReceive := p.connected() && p.link.isGosentinel && !p.mute() && !p.link.full()
+	if record.IsCurrent(c.now.Wall) && canReceive {
 		c.sendNow(&p.link.cmd, pending{is: sendPlain, inst: &p.instance}, []string{"SENTINEL", "ACK", p.of.name, lossWord, record.String()})
 	}
 }

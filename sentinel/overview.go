@@ -87,12 +87,21 @@ func (c *Core) overview(m *master) status.Overview {
 	o.Quorate, o.QuorateOK = reply.Str, reply.Kind != resp.Error
 	service := c.service(m, o.Ready)
 	o.SpareHosts = service.SpareHosts
-	causes := o
-	if o.Problems.Has(diagnose.CodeHostLoss.String()) && m.shard.of.hasDownReplica() {
-		// That replica's shard reports the cause. Only the CLI, which sees all shards, can attach host-loss to it.
-		causes.Problems = status.ProblemsOf(slices.DeleteFunc(slices.Clone(o.Problems), func(f status.Finding) bool { return f.Code == diagnose.CodeHostLoss.String() }))
+	causes := withoutDerivedHostLoss(m, o)
+	o.Diagnosis = causes.Diagnose(&status.Explanation{
+		Service: service, Group: m.familyName(), Deployment: c.advised(m).Deployment, ConnectionErrors: c.connectionErrors(m),
+	})
+	return o
+}
+
+// withoutDerivedHostLoss returns o without the finding host-loss while a replica of the cluster is down. That
+// replica's shard reports the cause, and only the CLI, which sees all shards, can attach host-loss to it.
+func withoutDerivedHostLoss(m *master, o status.Overview) status.Overview {
+	code := diagnose.CodeHostLoss.String()
+	if o.Problems.Has(code) && m.shard.of.hasDownReplica() {
+		isHostLoss := func(f status.Finding) bool { return f.Code == code }
+		o.Problems = status.ProblemsOf(slices.DeleteFunc(slices.Clone(o.Problems), isHostLoss))
 	}
-	o.Diagnosis = causes.Diagnose(&status.Explanation{Service: service, Group: m.familyName(), Deployment: c.advised(m).Deployment, ConnectionErrors: c.connectionErrors(m)})
 	return o
 }
 
@@ -152,7 +161,7 @@ func (c *Core) Detail(name string) (status.Detail, bool) {
 		x := status.ReplicaDetail{Standing: standings[i], State: r.condition(), LinkUp: r.info.LinkUp, Announced: r.isAnnounced(), Addr: r.addr.WithAlias("")}
 		x.Reachability = c.reachability(&r.instance)
 		x.Resources = r.resources()
-		x.FollowsMaster = r.role == replication.Replica && (r.followsAddr(m.current()) || m.currentInstance() == &m.instance && (m.serves(r) || c.followsAlias(m, r)))
+		x.FollowsMaster = c.followsCurrentMaster(r)
 		if r.info.MasterHost != "" {
 			x.Follows = replication.Join(r.info.MasterHost, r.info.MasterPort)
 		}
@@ -172,6 +181,18 @@ func (c *Core) Detail(name string) (status.Detail, bool) {
 		d.FindingList = append(d.FindingList, c.publicFinding(f))
 	}
 	return d, true
+}
+
+func (c *Core) followsCurrentMaster(r *replica) bool {
+	m := r.of
+	if r.role != replication.Replica {
+		return false
+	}
+	if r.followsAddr(m.current()) {
+		return true
+	}
+	// r may know the master by another address. The evidence for that is about m, so a promotion outdates it.
+	return m.currentInstance() == &m.instance && (m.serves(r) || c.followsAlias(m, r))
 }
 
 func (c *Core) peerDetail(p *peer) status.PeerDetail {

@@ -39,7 +39,8 @@ func (c *Core) secretReloaded(in SecretReloaded) {
 // retryAuth repeats a rejected AUTH on a connection that still works with the previous password.
 // Password files are updated one host at a time, so the other side may accept it by now.
 func (c *Core) retryAuth(l *link) {
-	if l.complaints.IsActive(problems.Command, "AUTH") && !l.denied && l.cmd.answered && c.loginFromFile(l.users[0]) {
+	isStillUsable := !l.denied && l.cmd.answered
+	if l.complaints.IsActive(problems.Command, "AUTH") && isStillUsable && c.loginFromFile(l.users[0]) {
 		c.sendAuth(l, &l.cmd, c.credentials(l.users[0]))
 	}
 }
@@ -56,7 +57,8 @@ func (c *Core) loginFromFile(i *instance) bool {
 	if i.kind != kindPeer {
 		return c.authPassFile(i.of) != nil
 	}
-	return files.Find(conf.SentinelPassFile, "") != nil || c.peerPass == conf.Secret{} && files.Find(conf.RequirePassFile, "") != nil
+	usesRequirePass := c.peerPass == conf.Secret{} // without sentinel-pass, peers get this Sentinel's own password
+	return files.Find(conf.SentinelPassFile, "") != nil || usesRequirePass && files.Find(conf.RequirePassFile, "") != nil
 }
 
 // authPassFile returns the password file of a master or of its cluster, or nil.

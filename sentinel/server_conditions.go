@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gosentinel/internal/rules/membership"
+	"gosentinel/internal/rules/timeline"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/status"
@@ -51,19 +52,6 @@ type serverReports struct {
 	final      finalOffset
 }
 
-// parseConditions returns the texts of [CONDITION code text]... by code. A later release may send other codes.
-func parseConditions(args [][]byte) (texts map[string]string, ok bool) {
-	const clauseWords = 3
-	texts = map[string]string{}
-	for clause := range slices.Chunk(args, clauseWords) {
-		if len(clause) != clauseWords || !strings.EqualFold(string(clause[0]), "condition") {
-			return nil, false
-		}
-		texts[string(clause[1])] = membership.ConditionText(string(clause[2]))
-	}
-	return texts, true
-}
-
 // finalOffset is where the replication stream of a stopping master process ends, and how long its
 // supervisor lets it continue.
 //
@@ -87,17 +75,8 @@ func (c *Core) recordConditions(m *master, addr replication.Addr, runID string, 
 	server := m.instanceAt(addr)
 	monitored := server != nil
 	if monitored {
-		c.recordRevision(server, texts)
-		if !server.process.isStopping {
-			server.process.stoppingSince = c.now.Mono
-		}
-		server.process.isStopping = texts[membership.StopRequested] != ""
-		server.process.filesOutdatedUntil = 0
-		if texts[membership.FilesOutdated] != "" {
-			server.process.filesOutdatedUntil = c.now.Mono + filesReportTTL
-		}
+		c.recordProcessReport(server, texts)
 		m.recordJournal(addr, texts[membership.Journal])
-		server.process.lastBackup, _ = strconv.ParseInt(texts[membership.LastBackup], 10, 64) // 0 if there is none
 	}
 	if !monitored && c.isUndeclared(m.options.Servers, addr) {
 		return
@@ -115,6 +94,19 @@ func (c *Core) recordConditions(m *master, addr replication.Addr, runID string, 
 			m.conditions = append(m.conditions, condition)
 		}
 	}
+}
+
+func (c *Core) recordProcessReport(server *instance, texts map[string]string) {
+	c.recordRevision(server, texts)
+	if !server.process.isStopping {
+		server.process.stoppingSince = c.now.Mono
+	}
+	server.process.isStopping = texts[membership.StopRequested] != ""
+	server.process.filesOutdatedUntil = 0
+	if texts[membership.FilesOutdated] != "" {
+		server.process.filesOutdatedUntil = c.now.Mono + filesReportTTL
+	}
+	server.process.lastBackup, _ = strconv.ParseInt(texts[membership.LastBackup], 10, 64) // 0 if there is none
 }
 
 func (c *Core) conditionHolds(m *master, condition serverCondition) bool {
@@ -151,11 +143,7 @@ func (e explainer) startFailures() (reasons []status.Reason) {
 			continue
 		}
 		address := e.c.replicaName(condition.addr)
-		text := "server " + address + " " + condition.text
-		// For a cluster node, the repair can be a failover.
-		if e.m.shard == nil {
-			text = "repair this before you force a failover: " + text
-		}
+		text := diagnose.StartFailureText(address, condition.text, e.m.shard != nil)
 		reasons = append(reasons, status.Reason{Code: "start_failed", OK: status.Bad, Rule: "M-26", Data: facts("address", address), Text: text})
 	}
 	return reasons
@@ -163,3 +151,90 @@ func (e explainer) startFailures() (reasons []status.Reason) {
 
 // noteSupervised records that a supervisor has registered the server.
 func (r *supervisorReport) noteSupervised() { r.supervised = true }
+
+// This file records the revisions that show which servers `apply` has left out. No decision depends on
+// them, because a rollout needs readiness and switchovers while the revisions differ.
+//
+// Rule: M-55.
+
+// revisionTTL covers several registrations, even if an unreachable Sentinel delays each of them.
+const revisionTTL = 15 * time.Second
+
+// revisionReport is what a supervisor has last reported. The zero value has expired.
+type revisionReport struct {
+	own     int64
+	relayed int64 // the newest revision according to any Sentinel, or 0
+	expires time.Duration
+}
+
+func (c *Core) recordRevision(i *instance, conditions map[string]string) {
+	own, reported := membership.ParseRevision(conditions[membership.Revision])
+	if !reported {
+		i.process.revision = revisionReport{}
+		return
+	}
+	relayed, _ := membership.ParseRevision(conditions[membership.NewestRevision])
+	i.process.revision = revisionReport{own: own, relayed: relayed, expires: c.now.Mono + revisionTTL}
+}
+
+func (c *Core) hasRevision(i *instance) bool { return c.now.Mono < i.process.revision.expires }
+
+// newestRevision returns the highest revision of a live server, and whether it has counted every server.
+// It ignores relayed numbers, which would otherwise circulate forever after a rollback.
+func (c *Core) newestRevision(m *master) (newest int64, complete bool) {
+	complete = true
+	m.eachInstance(func(i *instance) {
+		switch {
+		case i.kind == kindPeer:
+		case i.sdown || !c.hasRevision(i):
+			complete = false
+		default:
+			newest = max(newest, i.process.revision.own)
+		}
+	})
+	return newest, complete
+}
+
+// This file relays what the supervisors report about their journals. No decision depends on it.
+//
+// Rule: M-85.
+
+// serverJournal belongs to an address, so that it outlasts the failover after that host's crash.
+type serverJournal struct {
+	addr    replication.Addr
+	summary string
+}
+
+func (m *master) recordJournal(addr replication.Addr, summary string) {
+	m.journals = slices.DeleteFunc(m.journals, func(j serverJournal) bool { return j.addr.Same(addr) || m.instanceAt(j.addr) == nil })
+	if summary != "" {
+		m.journals = append(m.journals, serverJournal{addr, summary})
+	}
+}
+
+func (t printer) journal(i *instance) {
+	for _, j := range i.of.journals {
+		if j.addr.Same(i.addr) {
+			t.Str(timeline.SummaryField, j.summary)
+			return
+		}
+	}
+}
+
+func (m *master) journalReach() (reach status.JournalReach) {
+	var seconds []timeline.Second
+	for _, j := range m.journals {
+		server := m.instanceAt(j.addr)
+		if server == nil || server.sdown {
+			continue
+		}
+		summary, _ := timeline.ParseSummary(j.summary)
+		for _, span := range summary.Exact {
+			seconds = append(seconds, span[:]...)
+		}
+	}
+	if len(seconds) == 0 {
+		return reach
+	}
+	return status.JournalReach{int64(slices.Min(seconds)), int64(slices.Max(seconds))}
+}

@@ -1,8 +1,6 @@
 package sentinel
 
 import (
-	"fmt"
-
 	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/rules/health"
 	"gosentinel/replication"
@@ -23,15 +21,11 @@ func (i *instance) resources() *status.ServerResources {
 }
 
 // Rule: M-53.
-func (c *Core) resourceProblems(m *master) (problems []status.ServerProblem) {
+func (c *Core) serverProblems(m *master) (problems []status.ServerProblem) {
 	m.eachServer(func(i *instance) {
 		problems = append(problems, diagnose.ResourceProblems(c.subject(i), i.resources(), i == m.currentInstance())...)
 	})
-	return problems
-}
-
-func (c *Core) serverProblems(m *master) []status.ServerProblem {
-	return append(c.resourceProblems(m), c.replicationProblems(m)...)
+	return append(problems, c.replicationProblems(m)...)
 }
 
 // observeStreams takes from a loaded master's INFO how well each replica keeps up.
@@ -74,13 +68,12 @@ func (c *Core) replicationProblems(m *master) (problems []status.ServerProblem) 
 		return nil
 	}
 	for _, r := range m.replicas {
-		loop := advice.Sentences(r.resyncs.Problem(r.infoText, m.infoText, ""))
-		switch {
-		case r.sdown:
-		case loop != "":
-			problems = append(problems, status.ServerProblem{Address: r.name, Code: status.ProblemSyncLoop, Text: loop})
-		case r.info.LinkUp && m.lags(r):
-			problems = append(problems, status.ServerProblem{Address: r.name, Code: status.ProblemLagging, Text: fmt.Sprintf("is more than %s behind the master", status.Lasting(health.MaxLag))})
+		if r.sdown {
+			continue
+		}
+		syncLoop := advice.Sentences(r.resyncs.Problem(r.infoText, m.infoText, ""))
+		if problem, found := diagnose.ReplicationProblem(r.name, syncLoop, r.info.LinkUp && m.lags(r)); found {
+			problems = append(problems, problem)
 		}
 	}
 	return problems

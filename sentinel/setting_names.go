@@ -40,7 +40,9 @@ func (c *Core) resolveSettingNames(m *master) {
 
 // resolveSettingName starts a lookup of host unless one has started at or after since.
 func (c *Core) resolveSettingName(host string, since time.Duration) {
-	if n := c.names.Entries()[host]; n != nil && n.InSettings && n.StartedAt >= since || !names.IsHostName(host) {
+	known := c.names.Entries()[host]
+	isFresh := known != nil && known.InSettings && known.StartedAt >= since
+	if isFresh || !names.IsHostName(host) {
 		return
 	}
 	c.ipOrStartLookup(host)
@@ -86,21 +88,23 @@ func (c *Core) unmatchedSettings(m *master) (all []diagnose.Unmatched) {
 	}
 	for _, p := range m.options.Candidates {
 		host, _ := names.CandidateHost(p)
-		if !c.names.AwaitsFirstLookup(host) && c.lacks(m.family(), m, func(i *instance) bool { return i.kind != kindPeer && c.names.IsCandidate(p, i.addr) }) {
+		isNamed := func(i *instance) bool { return i.kind != kindPeer && c.names.IsCandidate(p, i.addr) }
+		if !c.names.AwaitsFirstLookup(host) && c.lacks(m.family(), m, isNamed) {
 			addLine(diagnose.SettingCandidate, p, host)
 		}
 	}
 	for zone := range strings.SplitSeq(m.options.PreferZone, ",") {
 		// A server that is about to send its first INFO may report that zone.
-		in := func(i *instance) bool {
+		mayBeInZone := func(i *instance) bool {
 			return i.kind != kindPeer && (equalFold(c.zone(i), zone) || i.infoAt == never && !i.sdown)
 		}
-		if zone != "" && c.lacks(m.family(), m, in) {
+		if zone != "" && c.lacks(m.family(), m, mayBeInZone) {
 			all = append(all, diagnose.Unmatched{Setting: diagnose.SettingPreferZone, Key: zone})
 		}
 	}
 	for _, p := range c.general.Zones {
-		if !c.names.AwaitsFirstLookup(p.Key) && c.lacks(c.masters, m, func(i *instance) bool { return c.names.ZoneMatch(p.Key, i.addr) >= 0 }) {
+		isNamed := func(i *instance) bool { return c.names.ZoneMatch(p.Key, i.addr) >= 0 }
+		if !c.names.AwaitsFirstLookup(p.Key) && c.lacks(c.masters, m, isNamed) {
 			addLine(diagnose.SettingZoneOf, p, p.Key)
 		}
 	}
