@@ -6,18 +6,16 @@ import (
 	"gosentinel/internal/base/invariant"
 )
 
-// checkedAtOnce is how many nodes one Check looks at: all of a small core, and
-// of thousands a part, another each time.
+// checkedAtOnce limits the cost of one Check. A small core is checked completely, and in a large one the checked part
+// of the deadline queue rotates.
 const checkedAtOnce = 128
 
-// Check panics with an invariant.Violation where the core is wrong about
-// itself in a way that costs too much to look for after each step of a daemon.
-// Step calls it where invariant.Enabled, the simulator after some steps.
+// Check panics with an invariant.Violation if the core's state is inconsistent. These checks are too costly for
+// production: Step runs them if invariant.Enabled, and the simulator after some steps.
 //
-// A node that is filed later than its own due time sleeps through what it has
-// to do, until something else happens to touch it. So whoever changes what a
-// deadline is derived from must touch that node in the same step. One whose due
-// time has passed although it has just acted would act again and again.
+// A node that is scheduled later than its due time misses its work until another event touches it. So code that
+// changes an input of a deadline must touch that node in the same step. Conversely, a node that is still due after it
+// has acted would cause a busy loop.
 //
 // Rule: S2.8, S2.10.
 func (c *Core) Check() {
@@ -35,15 +33,15 @@ func (c *Core) Check() {
 		if l, is := scheduled.(*link); is {
 			l.checkDowns()
 		}
-		// Texts are made only where something is wrong: this runs after each step.
+		// Format the message only on failure, because this runs after every step.
 		if due := c.exactDue(scheduled); scheduledAt > due && scheduledAt > due+c.alignmentSlack(scheduled) {
 			invariant.That(false, "S2.8", "%s is scheduled for %v but due at %v", nodeText(scheduled), scheduledAt, due)
 		}
 	}
 }
 
-// checkDowns: who is down is judged anew when a connection that could not be
-// tried can be, but only where nobody is counted as down.
+// checkDowns verifies l.downs, the cached number of the link's users that are SDOWN. If it were wrongly 0, a reply to
+// PING would not re-evaluate those users.
 func (l *link) checkDowns() {
 	downs := 0
 	for _, i := range l.users {
@@ -56,8 +54,8 @@ func (l *link) checkDowns() {
 	}
 }
 
-// exactDue is n's due time without what follows from estimates of round trips:
-// each answer changes these a little, and nobody is woken up for that.
+// exactDue returns n's due time without the deadlines that depend on round-trip estimates. Each reply changes those
+// slightly, and nodes are deliberately not rescheduled for that.
 func (c *Core) exactDue(n node) time.Duration {
 	if w, is := n.(*masterNode); is && !c.tilt {
 		return min(c.askDue(w.m), c.odownDue(w.m), c.failoverDue(w.m))
@@ -65,8 +63,8 @@ func (c *Core) exactDue(n node) time.Duration {
 	return n.due(c)
 }
 
-// alignmentSlack is by how much the due time of n may have come forward since it was
-// filed only because the crowd that it takes its turn in has changed (alignTurn).
+// alignmentSlack returns how far n's due time may have moved forward without a touch. Periodic commands are aligned to
+// shared turns (alignTurn), which shift when the number of connections or of a link's users changes.
 func (c *Core) alignmentSlack(n node) time.Duration {
 	l, ok := n.(*link)
 	if i, is := n.(*instance); is {
@@ -81,6 +79,7 @@ func (c *Core) alignmentSlack(n node) time.Duration {
 	return c.params.InfoPeriod / 20
 }
 
+// nodeText names n in the message of a violated invariant.
 func nodeText(n node) string {
 	switch n := n.(type) {
 	case *link:

@@ -11,7 +11,7 @@ import (
 	"gosentinel/internal/wire/resp"
 )
 
-// A node that sleeps beyond its own due time is found.
+// Check detects a node that is scheduled after its due time.
 //
 // Rule: S2.8, S2.10.
 func TestANodeFiledTooLateIsFound(t *testing.T) {
@@ -31,7 +31,7 @@ func TestANodeFiledTooLateIsFound(t *testing.T) {
 }
 
 // A peer that has moved is dialled at its new address in the same step, however
-// lately it was dialled at the old one.
+// recently it was dialled at the old one.
 //
 // Rule: B-111, B-430.
 func TestAMovedPeerIsDialledAtOnce(t *testing.T) {
@@ -49,8 +49,7 @@ func TestAMovedPeerIsDialledAtOnce(t *testing.T) {
 	require.Equal(t, 1, dialled)
 }
 
-// A subscription is not an unanswered command: the original shows 0 on a link
-// that is well.
+// A subscription is not an unanswered command: Redis Sentinel shows 0 on a healthy link.
 //
 // Rule: K-2.1.
 func TestLinkPendingCommandsOfAHealthyLinkIsZero(t *testing.T) {

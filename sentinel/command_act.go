@@ -14,15 +14,14 @@ import (
 )
 
 const (
-	// monitorPatience is how long a MONITOR waits for the lookup of its host
-	// name.
+	// monitorPatience is how long SENTINEL MONITOR waits for a DNS lookup before it fails.
 	monitorPatience = 2 * time.Second
-	// maxPendingMonitors bounds how many wait at a time.
+	// maxPendingMonitors limits the memory that waiting commands can use.
 	maxPendingMonitors = 128
 )
 
-// pendingMonitor is a MONITOR whose host name is being looked up. It is a node:
-// it gives up.
+// pendingMonitor is a SENTINEL MONITOR that waits for a DNS lookup, because the core must never block. It is a node of
+// the deadline queue, so that it can time out.
 //
 // Rule: R-10.
 type pendingMonitor struct {
@@ -43,7 +42,8 @@ func (p *pendingMonitor) act(c *Core) {
 
 func (p *pendingMonitor) due(*Core) time.Duration { return p.until }
 
-// monitor starts to watch a master.
+// monitor handles SENTINEL MONITOR. It adds a master with a known IP immediately, and otherwise postpones the reply
+// until the host name has resolved.
 //
 // Rule: K-2.8, R-3, R-10.
 func (c *Core) monitor(in Request) {
@@ -78,8 +78,8 @@ func (c *Core) monitor(in Request) {
 	c.touch(p)
 }
 
-// monitorAddress is the address of a master to be watched, without its port,
-// or with no IP if its name is being looked up.
+// monitorAddress returns the address of host without a port, and with an empty IP if a lookup is needed. It reports
+// false if host is invalid, or if there is no room for another name or another waiting command.
 func (c *Core) monitorAddress(host string) (replication.Addr, bool) {
 	addr, ok := c.address(host, 0)
 	if !ok || addr.IP != "" {
@@ -89,7 +89,7 @@ func (c *Core) monitorAddress(host string) (replication.Addr, bool) {
 	return addr, known && len(c.monitors) < maxPendingMonitors
 }
 
-// monitorResolved carries on what waited for a lookup.
+// monitorResolved finishes each SENTINEL MONITOR that has waited for this lookup.
 //
 // Rule: R-10.
 func (c *Core) monitorResolved(in Resolved) {
@@ -105,8 +105,8 @@ func (c *Core) monitorResolved(in Resolved) {
 	}
 }
 
-// finishMonitor adds the master at the IP of addr and answers; without one it
-// could not be resolved.
+// finishMonitor adds the master and replies. An empty addr.IP means that the lookup has failed or timed out. The name
+// is checked for duplicates only now, because another command may have taken it during the lookup.
 //
 // Rule: K-2.8, B-105.
 func (c *Core) finishMonitor(p *pendingMonitor, addr replication.Addr) {
@@ -128,15 +128,15 @@ func (c *Core) finishMonitor(p *pendingMonitor, addr replication.Addr) {
 	options := conf.DefaultOptions(p.quorum)
 	options.DownAfter, options.FailoverTimeout = c.params.DefaultDownAfter, c.params.DefaultFailoverTimeout
 	m := c.addMaster(p.name, addr, options, nil)
-	// Before the rest, which all tell of it and wait for its write.
+	// Mark the change first, so that the view, the reply and the event all wait for its write.
 	c.changeMaster(m)
 	c.publishView(m)
 	c.replySaved(p.id)
-	// Behind the reply, as in the original (K-2.0).
+	// The +monitor event follows the reply, as in Redis Sentinel (K-2.0).
 	c.announceMonitor(m)
 }
 
-// remove stops watching a master.
+// remove handles SENTINEL REMOVE, which stops monitoring a master or a whole cluster.
 //
 // Rule: K-2.9, B-105.
 func (c *Core) remove(in Request) {
@@ -154,7 +154,7 @@ func (c *Core) remove(in Request) {
 	c.replySaved(in.ID)
 }
 
-// reset resets the masters whose name matches.
+// reset handles SENTINEL RESET. It resets each master whose name matches the pattern, and replies with their number.
 //
 // Rule: K-2.4.
 func (c *Core) reset(in Request) {
@@ -168,14 +168,15 @@ func (c *Core) reset(in Request) {
 	c.reply(in.ID, resp.Int(n))
 }
 
-// flushConfig writes the file.
+// flushConfig handles SENTINEL FLUSHCONFIG, which rewrites the configuration file even if nothing has changed.
 func (c *Core) flushConfig(in Request) {
 	c.change()
 	c.replySaved(in.ID)
 }
 
-// isMasterDown tells a peer what we think of a master, and votes. What cannot
-// be a candidate gets no vote, nor does a negative epoch.
+// isMasterDown handles SENTINEL IS-MASTER-DOWN-BY-ADDR, with which a peer requests this Sentinel's opinion of a master
+// and, if it sends a run ID instead of "*", its vote. An invalid run ID is treated as "*", so it gets no vote. For an
+// unknown address, the reply is "not down, no vote".
 //
 // Rule: K-2.3, K-10.
 func (c *Core) isMasterDown(in Request) {
@@ -197,7 +198,7 @@ func (c *Core) isMasterDown(in Request) {
 	c.answerAsk(m, in, epoch, candidate)
 }
 
-// findMaster finds a master by address, with what is known of names now.
+// findMaster returns the master at an address, or nil. It uses only cached IPs, because a vote must not wait for DNS.
 //
 // Rule: K-2.3, R-10.
 func (c *Core) findMaster(host string, port int64) *master {
@@ -213,7 +214,8 @@ func (c *Core) findMaster(host string, port int64) *master {
 	return c.byAddr.Find(a)
 }
 
-// simulateFailure chooses where this Sentinel is to die.
+// simulateFailure handles SENTINEL SIMULATE-FAILURE, which sets the points of a failover at which this Sentinel
+// crashes, for testing. As in Redis Sentinel, every call first clears the previous points, even with "help".
 //
 // Rule: K-2.15, B-750.
 func (c *Core) simulateFailure(in Request) {

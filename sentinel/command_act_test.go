@@ -194,7 +194,7 @@ func TestReset(t *testing.T) {
 	require.Empty(t, saved.Masters[0].Replicas, "the next write leaves them out")
 }
 
-// A promotion that others have heard of is not taken back.
+// RESET does not undo a promotion that peers may have learned of.
 //
 // Rule: B-104, R-15, S-7.
 func TestResetAfterPromotion(t *testing.T) {

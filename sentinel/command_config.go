@@ -24,7 +24,7 @@ func (c *Core) settings() cmdargs.Settings {
 	}
 }
 
-// config reads or changes settings.
+// config handles SENTINEL CONFIG GET and SET.
 //
 // Rule: K-2.11, C-88.
 func (c *Core) config(in Request) {
@@ -38,7 +38,8 @@ func (c *Core) config(in Request) {
 	}
 }
 
-// configSet checks all pairs, then applies all, with one write.
+// configSet validates all pairs before it applies any, so a rejected command changes nothing. If the announced address
+// changes, it sends hellos immediately so that peers can still reach this Sentinel.
 func (c *Core) configSet(in Request) {
 	change, errorReply := c.settings().ParseSet(in.Args[3:], c.general.SecretFiles.Find(conf.SentinelPassFile, ""))
 	if errorReply != "" {
@@ -66,7 +67,7 @@ func (c *Core) configSet(in Request) {
 	}
 }
 
-// applySetting takes the value of one key from to.
+// applySetting copies the setting key from to into the core.
 func (c *Core) applySetting(key cmdargs.Key, to cmdargs.Settings) {
 	switch key {
 	case cmdargs.ResolveHostnames:
@@ -96,6 +97,7 @@ func (c *Core) savesHostNames(announce bool) bool {
 	return named
 }
 
+// setAnnounceIP sets announce-ip, and warns about an address such as 0.0.0.0, which announcedHost ignores.
 func (c *Core) setAnnounceIP(host string) {
 	c.announceIP = host
 	if syntax.IsUnspecified(host) {
@@ -114,12 +116,13 @@ func (c *Core) announcedHost() string {
 	return c.announceIP
 }
 
-// announced is what hellos depend on.
+// announced returns the settings that determine the addresses in a hello, in a form that can be compared.
 func (c *Core) announced() [3]string {
 	return [...]string{c.announcedHost(), itoa(c.announcePort), yesNo(c.announceHostnames)}
 }
 
-// announceNames changes the form of all addresses that are shown and saved.
+// announceNames sets announce-hostnames. That changes the form of every address that clients get and that the file
+// contains, so each master's view and saved record must be rebuilt.
 //
 // Rule: B-1121.
 func (c *Core) announceNames(useNames bool) {
@@ -133,8 +136,7 @@ func (c *Core) announceNames(useNames bool) {
 	}
 }
 
-// reloginPeers closes all connections to peers, to which other credentials
-// belong now.
+// reloginPeers closes all connections to peers, so that they reconnect with the new credentials.
 //
 // Rule: B-120.
 func (c *Core) reloginPeers() {
@@ -145,8 +147,7 @@ func (c *Core) reloginPeers() {
 	}
 }
 
-// debug lists the periods, or changes some. They are not saved, and what comes
-// before a bad one stays.
+// debug handles SENTINEL DEBUG, which lists or changes the timer periods. Changes are not saved.
 //
 // Rule: K-2.12.
 func (c *Core) debug(in Request) {
@@ -156,7 +157,7 @@ func (c *Core) debug(in Request) {
 	}
 }
 
-// touchEverything derives every deadline anew.
+// touchEverything recomputes all deadlines, because any of them may depend on a period that has changed.
 func (c *Core) touchEverything() {
 	for _, m := range c.masters {
 		c.touchMaster(m)

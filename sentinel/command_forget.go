@@ -12,20 +12,19 @@ import (
 	"gosentinel/sentinel/internal/refusal"
 )
 
-// Replicas and Sentinels that are gone for good are remembered: one that is only out
-// of reach must not be lost. RESET forgets all that is known of a master, this the one
-// that is meant.
+// A Sentinel remembers unreachable replicas and peers indefinitely, because they may return. SENTINEL FORGET
+// removes a single one that is permanently gone, whereas SENTINEL RESET drops all those of a master.
 //
 // Rule: G-60, G-61, K-2.21.
 
-// forgetQuiet is how long a Sentinel must have been silent to be forgotten: it
-// announces itself every two seconds.
+// forgetQuiet is how long a peer must have sent no hello before it can be removed. A running peer sends one every two
+// seconds.
 const forgetQuiet = 30 * time.Second
 
-// forgetCommand is SENTINEL FORGET.
+// forgetCommand handles SENTINEL FORGET.
 func (c *Core) forgetCommand(in Request) {
 	words := in.Args[3:]
-	if isLocal(in) {
+	if isLocal(in) { // a peer has forwarded the command and appended LOCAL
 		words = words[:len(words)-1]
 	}
 	args, ok := cmdargs.ParseForget(words)
@@ -39,7 +38,8 @@ func (c *Core) forgetCommand(in Request) {
 	}
 }
 
-// forgetReplica forgets a replica that its master does not list.
+// forgetReplica removes a replica and forwards the command to the peers. It refuses during a failover, which may need
+// the replica, and while a working master lists the replica, which would be discovered again.
 //
 // Rule: G-60.
 func (c *Core) forgetReplica(in Request, host, port string, force bool) {
@@ -49,6 +49,7 @@ func (c *Core) forgetReplica(in Request, host, port string, force bool) {
 	}
 	var r *replica
 	if n, ok := resp.ParseInt(port); ok {
+		// Clamping keeps an invalid port invalid where int has 32 bits.
 		if at, ok := c.addressAsKnown(host, int(min(max(n, -1), 1<<16))); ok {
 			r = m.findReplica(at)
 		}
@@ -72,7 +73,8 @@ func (c *Core) forgetReplica(in Request, host, port string, force bool) {
 	}
 }
 
-// forgetSentinel forgets a Sentinel under one master, or with * under all.
+// forgetSentinel removes a peer from one master, or from all for the name "*", and forwards the command to the other
+// peers.
 //
 // Rule: G-61.
 func (c *Core) forgetSentinel(in Request, id string, force bool) {
@@ -84,7 +86,7 @@ func (c *Core) forgetSentinel(in Request, id string, force bool) {
 		}
 		masters = []*master{m}
 	}
-	// All are looked at before any is forgotten.
+	// Check every master first, so that a refusal changes nothing.
 	var targets []*peer
 	for _, m := range masters {
 		p := m.findPeer(id)
@@ -110,26 +112,26 @@ func (c *Core) forgetSentinel(in Request, id string, force bool) {
 	c.awaitAcks(w)
 }
 
-// refuseForget is why p is not forgotten, or nil.
+// refuseForget returns why p must not be removed, or nil. Removing a voter lowers the majority that an election needs.
 func (c *Core) refuseForget(p *peer, force bool) refusal.Reason {
 	m := p.of
 	usable, voters := c.usable(m), m.voters()
+	// If all the Sentinels that the operator expects are usable, the remaining voters must be stale.
 	hasExpected := m.expectedSentinels() > 0 && usable >= m.expectedSentinels()
 	switch {
 	case !p.sdown || c.now.Mono-p.heardAt < forgetQuiet:
 		return refusal.StillRunning{RunID: p.runID}
 	case m.failover.state != stateNone:
 		return refusal.InProgress
-	// Else each side of a cut could make itself a majority.
+	// Otherwise each side of a network partition could remove the other and become a majority.
 	case usable < quorum.Majority(voters) && !force && !hasExpected:
 		return refusal.NoMajority{Usable: usable, Voters: voters}
 	}
 	return nil
 }
 
-// recallReplicas makes those replicas known again that a RESET has forgotten, as
-// the master, which would list them, has not answered since: else there would be
-// nobody to fail over to, for ever.
+// recallReplicas restores the replicas that SENTINEL RESET has dropped, if the master goes down before its INFO has
+// listed them again. Only the master reports its replicas, so otherwise there would never be one to promote.
 //
 // Rule: G-62.
 func (c *Core) recallReplicas(m *master) {
@@ -147,7 +149,7 @@ func (c *Core) recallReplicas(m *master) {
 	}
 }
 
-// addresses are those of the replicas of m, without a server that may be unrelated.
+// addresses returns the addresses of m's replicas, except those that an unrelated server may have taken over.
 func (m *master) addresses() (all []replication.Addr) {
 	for _, r := range m.replicas {
 		if !r.identity.isReused {

@@ -49,7 +49,7 @@ func TestForgetSentinel(t *testing.T) {
 	m := r.c.byName["mm"]
 	require.Equal(t, "-ERR No such Sentinel", r.line("sentinel", "forget", "*", "sentinel", testID))
 	require.Equal(t, "-ERR Sentinel "+peerID(0)+" is still running. Stop it first", r.line("sentinel", "forget", "mm", "sentinel", peerID(0), "force"))
-	r.wait(31 * time.Second) // all of them are silent
+	r.wait(31 * time.Second) // no peer sends a hello
 	require.Equal(t, "-NOQUORUM 1 of 5 Sentinels usable, but SENTINEL FORGET needs a majority. Add FORCE to continue anyway", r.line("sentinel", "forget", "mm", "sentinel", peerID(0)))
 	require.Equal(t, 5, m.voters())
 	require.Equal(t, "+OK", r.line("sentinel", "forget", "*", "sentinel", peerID(0), "FORCE"))

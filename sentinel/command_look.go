@@ -9,16 +9,14 @@ import (
 	"gosentinel/sentinel/internal/resptable"
 )
 
-// What one Look may have to go through: who has the core in hand meanwhile keeps
-// a step waiting.
+// These limit the work of one Look, because no step can run until it returns.
 const (
-	lookRows  = 64   // instances that are listed
-	lookLines = 1000 // masters that have a line or a name only
+	lookRows  = 64   // instances in a listing
+	lookLines = 1000 // masters in INFO or ROLE, which are cheaper to write
 )
 
-// look is a Look in hand. Those of its methods that stand in handlers answer a
-// command each: they give the text with the reply, nil if the request has to be
-// stepped. It comes to them by value, so that nothing is allocated.
+// look is one call of Core.Look. Each of its methods in handlers returns Text with the reply appended, or nil if the
+// request needs a step. Those methods take it by value, so that it does not escape to the heap.
 type look struct {
 	resptable.Table
 	c    *Core
@@ -26,19 +24,15 @@ type look struct {
 	args [][]byte
 }
 
-// CanLook tells whether Look may answer a command, which is no alias. That never
-// changes.
+// CanLook reports whether Look can serve cmd, which must not be an alias. The result never changes.
 func CanLook(cmd *command.Command) bool { return handlers[cmd.FullName].look != nil }
 
-// Look answers a Request that changes nothing, without a step: it appends the
-// reply to dst, in a connection's protocol version (2 or 3), and gives that. It
-// reports false, and gives dst as it was, if the request has to be stepped: it
-// is none for which CanLook, its answer is long, or it would show what is not on
-// disk yet or what a late tick may change. now must not be before that of the
-// last Step; cmd and args are those of a Request.
+// Look serves a read-only request without a step, so that polling clients do not queue behind the event loop. It
+// appends the reply to dst in the RESP version proto (2 or 3). It returns dst unchanged and false if the request needs
+// a step: CanLook is false, the reply is too long, or it could show unsaved or outdated state. now must not precede
+// the last Step; cmd and args are those of a Request.
 //
-// Look writes to nothing but dst. Any number of callers may look at the same
-// time, but not while one of the other methods runs.
+// Look writes only to dst. Calls may run concurrently with each other, but not with any other method.
 //
 // Rule: K-2.1, K-3, K-4, E-40.
 func (c *Core) Look(dst []byte, now Stamp, cmd *command.Command, args [][]byte, proto int) ([]byte, bool) {
@@ -113,10 +107,10 @@ func (l look) role() []byte {
 	return l.Text
 }
 
-// printer writes rows into the reply.
+// printer returns a printer that writes directly into the reply.
 func (l *look) printer() printer { return printer{&l.Table, l.c, l.at} }
 
-// named is the master that argument 2 names; nil after the error was answered.
+// named returns the master that argument 2 names. If there is none, it appends the error reply and returns nil.
 func (l *look) named() *master {
 	m := l.c.byName[string(l.args[2])]
 	if m == nil {
@@ -125,7 +119,7 @@ func (l *look) named() *master {
 	return m
 }
 
-// list begins a reply of n rows, unless these are too many.
+// list appends the header of a reply with n rows. It reports false instead if n exceeds lookRows.
 func (l *look) list(n int) bool {
 	if n > lookRows {
 		return false
@@ -134,7 +128,7 @@ func (l *look) list(n int) bool {
 	return true
 }
 
-// announced is how many replicas want to be known.
+// announced counts the replicas that SENTINEL REPLICAS shows. Look needs the number first, for the array header.
 func (m *master) announced(at time.Duration) (n int) {
 	for _, r := range m.listedReplicas(at) {
 		if r.isAnnounced() {
@@ -144,8 +138,7 @@ func (m *master) announced(at time.Duration) (n int) {
 	return n
 }
 
-// info gives the sentinel section of INFO. It is written where it stays, behind
-// room for the header, whose length is known then.
+// info appends the sentinel section of INFO as a bulk string, in place, so that it allocates nothing.
 func (l look) info() []byte {
 	if len(l.c.masters) > lookLines {
 		return nil

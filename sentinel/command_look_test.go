@@ -11,8 +11,7 @@ import (
 	"gosentinel/conf"
 )
 
-// looked are requests that Look answers. What it says is compared with the reply
-// of a step wherever a test of this package asks (rig.look).
+// looked has the requests that Look serves. rig.look compares its replies with those of a step in all tests.
 var looked = [][]string{
 	{"SENTINEL", "MASTERS"}, {"sentinel", "primaries"},
 	{"SENTINEL", "MASTER", "mm"}, {"SENTINEL", "PRIMARY", "mm"}, {"SENTINEL", "MASTER", "no"},
@@ -22,14 +21,14 @@ var looked = [][]string{
 	{"SENTINEL", "MYID"}, {"ROLE"}, {"INFO"},
 }
 
-// looks tells whether Look answers a request.
+// looks reports whether Look serves a request.
 func (r *rig) looks(args ...string) bool {
 	in := request(1, args...)
 	_, ok := r.c.Look(nil, r.now, in.Command, in.Args, 2)
 	return ok
 }
 
-// allLooks asks Look for each of looked and gives how many it answered.
+// allLooks calls Look for each request in looked, and returns how many it served.
 func (r *rig) allLooks() (n int) {
 	for _, args := range looked {
 		if r.looks(args...) {
@@ -39,8 +38,7 @@ func (r *rig) allLooks() (n int) {
 	return n
 }
 
-// Rule: K-2.1, K-3, K-4: what changes nothing is answered without a step, as by
-// one, and changes nothing.
+// Rule: K-2.1, K-3, K-4: Look gives the same reply as a step, and changes nothing.
 func TestLookAnswersAsAStep(t *testing.T) {
 	r := newRig(t, around(watched("mm", "10.0.0.1", 6379, 2), 2, 2))
 	r.wait(time.Second)
@@ -101,7 +99,7 @@ func TestLookSaysNothingWhenTicksAreLate(t *testing.T) {
 	require.Equal(t, len(looked), r.allLooks())
 }
 
-// What is long is left to a step: who looks keeps others waiting.
+// A long reply is left to a step, because Look blocks the event loop.
 func TestLookIsShort(t *testing.T) {
 	boot := watchedNone()
 	add := func() {

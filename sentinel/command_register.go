@@ -24,7 +24,8 @@ const (
 	registerPoll = 100 * time.Millisecond
 )
 
-// registerCommand is SENTINEL REGISTER. It replies immediately, and the supervisor repeats it.
+// registerCommand handles SENTINEL REGISTER, with which a supervisor announces its server and learns how this Sentinel
+// counts it. The reply never waits for a check, because the supervisor repeats the command.
 //
 // Rule: M-2, K-2.28.
 func (c *Core) registerCommand(in Request) {
@@ -57,6 +58,7 @@ func (c *Core) registerCommand(in Request) {
 	}
 }
 
+// registration returns the fields of the reply that describe the group rather than the registering server.
 func (c *Core) registration(m *master) replies.Registration {
 	reply := replies.Registration{
 		SentinelID: c.myID, Voters: m.voters(), Quorum: m.options.Quorum,
@@ -77,7 +79,10 @@ func (c *Core) registration(m *master) replies.Registration {
 	return reply
 }
 
-// nodeStanding says what the start of the node at an address would mean for its shard.
+// nodeStanding returns whether the cluster node at addr is still its shard's master. Its supervisor needs that before
+// a start, because a master that returns with older data would overwrite its replicas. Replaced: another node is the
+// running master. Secondary: another node is the master, but is not known to run. Overtaken: this node is the master,
+// but a replica may have newer data. Named: this node is the master, and no replica can take over.
 //
 // Rule: M-102.
 func (c *Core) nodeStanding(m *master, addr replication.Addr) membership.Standing {
@@ -104,7 +109,8 @@ func (c *Core) nodeStanding(m *master, addr replication.Addr) membership.Standin
 	return membership.Named
 }
 
-// reliance says whether the group can do without a server.
+// reliance returns how much the group depends on the server at addr. Its supervisor uses that to decide whether the
+// server may stop, and whether damaged files may be set aside.
 //
 // Rule: M-17.
 func (c *Core) reliance(m *master, addr replication.Addr, runID string) membership.Reliance {
@@ -130,7 +136,8 @@ func (c *Core) reliance(m *master, addr replication.Addr, runID string) membersh
 	return group.Reliance()
 }
 
-// register returns what the server counts as, and the reason if it is pending.
+// register returns the role in which this Sentinel counts the server, and the reason if that is pending. It also
+// starts the admission of an unknown server, and refreshes the INFO of a known one.
 func (c *Core) register(m *master, addr replication.Addr, runID string) (membership.Role, refusal.Reason) {
 	i := m.instanceAt(addr)
 	if i == nil && m.shard != nil {
@@ -158,7 +165,8 @@ func (c *Core) register(m *master, addr replication.Addr, runID string) (members
 	return membership.Replica, nil
 }
 
-// whyPending says why a monitored server is neither the master nor in sync, or returns nil.
+// whyPending returns why a monitored server does not count yet as the master or as an in-sync replica, or nil. A
+// supervisor reports readiness only for a server that counts.
 //
 // Rule: M-2.
 func (c *Core) whyPending(i *instance, runID string) refusal.Reason {
@@ -182,8 +190,9 @@ func (c *Core) whyPending(i *instance, runID string) refusal.Reason {
 	return nil
 }
 
-// admitApplicant checks an unknown server, starts monitoring it if it may join, and returns
-// why it does not count yet. Until then, the server gets no hello and no role change.
+// admitApplicant checks an unknown server's INFO on a separate connection, starts monitoring it if it may join, and
+// returns why it does not count yet. Until then the server gets no hello and no role change, because it may have
+// another group's data. The supervisor's repeated registrations drive the check.
 //
 // Rule: M-3.
 func (c *Core) admitApplicant(m *master, addr replication.Addr, runID string) refusal.Reason {

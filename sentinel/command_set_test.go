@@ -49,8 +49,7 @@ func TestSetOptions(t *testing.T) {
 	}
 }
 
-// An option of our own is set by a name that says so, and needs no more than its
-// row.
+// A gosentinel option is set by its prefixed name, and needs only its row in the table of options.
 //
 // Rule: K-2.10; docs/how-it-works.md, settings.
 func TestSetOwnOption(t *testing.T) {
@@ -258,7 +257,7 @@ func TestConfigSet(t *testing.T) {
 	require.Contains(t, r.c.helloPayload(r.c.byName["mm"], "9.9.9.9"), "9.9.9.9,", "an empty announce-ip is none")
 }
 
-// Design, section 5: hellos go out at once on every change.
+// Every change of the announced address sends hellos immediately.
 func TestNewAnnouncementIsTold(t *testing.T) {
 	r := newRig(t, watched("mm", "10.0.0.1", 6379, 2))
 	r.wait(time.Millisecond)
@@ -277,7 +276,7 @@ func TestNewAnnouncementIsTold(t *testing.T) {
 	require.Equal(t, []string{"1.2.3.4,0," + testID + ",0,mm,10.0.0.1,6379,0"}, got)
 }
 
-// hello is the tag of the hello that is on its way to the first master.
+// hello is the tag of the hello that is in flight to the first master.
 func (r *rig) hello() Tag {
 	for _, p := range r.c.masters[0].link.cmd.pending.all() {
 		if p.is == sendHello {

@@ -12,17 +12,18 @@ import (
 	"gosentinel/sentinel/internal/resptable"
 )
 
-// printer writes instances as they are at one moment.
+// printer writes instances as rows of a reply, with ages relative to at. Steps and Core.Look share it, so that their
+// replies are identical.
 type printer struct {
 	*resptable.Table
 	c  *Core
 	at time.Duration
 }
 
-// printer is that of the moment of this step.
+// printer returns a printer for the time of this step, which writes into the core's reusable table.
 func (c *Core) printer() printer { return printer{&c.table, c, c.now.Mono} }
 
-// showMasters lists all masters.
+// showMasters handles SENTINEL MASTERS.
 //
 // Rule: K-2.1.
 func (c *Core) showMasters(in Request) {
@@ -37,7 +38,7 @@ func (t printer) masters() {
 	}
 }
 
-// showMaster describes one master.
+// showMaster handles SENTINEL MASTER.
 func (c *Core) showMaster(in Request) {
 	if m := c.masterOrRefuse(in); m != nil {
 		t := c.printer()
@@ -46,7 +47,7 @@ func (c *Core) showMaster(in Request) {
 	}
 }
 
-// showReplicas lists the replicas that want to be known.
+// showReplicas handles SENTINEL REPLICAS. It omits the replicas to which clients must not be sent.
 func (c *Core) showReplicas(in Request) { c.showThose(in, printer.replicas) }
 
 func (t printer) replicas(m *master) {
@@ -57,7 +58,7 @@ func (t printer) replicas(m *master) {
 	}
 }
 
-// showPeers lists the other Sentinels.
+// showPeers handles SENTINEL SENTINELS.
 func (c *Core) showPeers(in Request) { c.showThose(in, printer.peers) }
 
 func (t printer) peers(m *master) {
@@ -66,7 +67,7 @@ func (t printer) peers(m *master) {
 	}
 }
 
-// showThose lists what a master has.
+// showThose replies with the rows that writeRows produces for the master that the request names.
 func (c *Core) showThose(in Request, writeRows func(printer, *master)) {
 	if m := c.masterOrRefuse(in); m != nil {
 		t := c.printer()
@@ -75,7 +76,8 @@ func (c *Core) showThose(in Request, writeRows func(printer, *master)) {
 	}
 }
 
-// common are 1 to 14 of K-2.1.
+// common starts a row with the fields that masters, replicas and peers share. Names and order are those of Redis
+// Sentinel, because clients parse them.
 func (t printer) common(i *instance) {
 	l, now, c := i.link, t.at, t.c
 	t.StartRow()
@@ -106,7 +108,7 @@ func (t printer) common(i *instance) {
 	t.Int("down-after-milliseconds", ms(i.of.options.DownAfter))
 }
 
-// info are 15 to 17 of K-2.1.
+// info writes the fields that come from INFO, which only masters and replicas have.
 func (t printer) info(i *instance) {
 	t.Int("info-refresh", i.infoAge(t.at))
 	t.Str("role-reported", shownRole(i.role))
@@ -165,7 +167,7 @@ func (t printer) peer(p *peer) {
 	t.EndRow()
 }
 
-// flags appends the names of the state of i.
+// flags appends the comma-separated flags of i, in Redis Sentinel's order.
 //
 // Rule: K-2.1.
 func (t printer) flags(out []byte, i *instance) []byte {
@@ -200,7 +202,8 @@ func (t printer) flags(out []byte, i *instance) []byte {
 	return out
 }
 
-// getMasterAddr answers what the View does not.
+// getMasterAddr handles SENTINEL GET-MASTER-ADDR-BY-NAME when the listener cannot serve it from the View. During a
+// failover, it returns the new master as soon as that has been promoted.
 //
 // Rule: K-2.2, R-15.
 func (c *Core) getMasterAddr(in Request) {
@@ -213,7 +216,7 @@ func (c *Core) getMasterAddr(in Request) {
 	c.reply(in.ID, resp.List(resp.Str(at.Shown(c.announceHostnames)), resp.Str(itoa(at.Port))))
 }
 
-// checkQuorum tells whether a failover could be agreed on now.
+// checkQuorum handles SENTINEL CKQUORUM, which reports whether enough Sentinels are usable to authorize a failover.
 //
 // Rule: K-2.6.
 func (c *Core) checkQuorum(in Request) {
@@ -226,7 +229,8 @@ func (c *Core) quorumReply(m *master) resp.Value {
 	return failovertext.QuorumReply(c.usable(m), m.options.Quorum, m.voters())
 }
 
-// showExplanation tells why things stand as they do for one master.
+// showExplanation handles SENTINEL EXPLAIN, which gives the reasons for the state of a master or cluster, as text or
+// JSON.
 //
 // Rule: K-2.19, CL-6.
 func (c *Core) showExplanation(in Request) {
@@ -242,14 +246,15 @@ func (c *Core) showExplanation(in Request) {
 	case rc != nil:
 		c.explainCluster(in.ID, rc, asJSON)
 	case asJSON:
-		text, _ := escape.Marshal(&x) // it holds nothing that has no form
+		text, _ := escape.Marshal(&x) // every field of an Explanation can be marshaled
 		c.reply(in.ID, resp.Str(string(text)))
 	default:
 		c.reply(in.ID, resp.Str(x.Text()))
 	}
 }
 
-// infoCache gives the last INFO texts around some masters.
+// infoCache handles SENTINEL INFO-CACHE. It replies with the last INFO of each named master and of its replicas, and
+// skips unknown and repeated names.
 //
 // Rule: K-2.13, K-10.
 func (c *Core) infoCache(in Request) {
@@ -271,6 +276,7 @@ func (c *Core) infoCache(in Request) {
 	c.reply(in.ID, resp.List(out...))
 }
 
+// cacheEntry returns the age and the text of i's last INFO. The text is null if there has been none.
 func (c *Core) cacheEntry(i *instance) resp.Value {
 	text := resp.Value{}
 	if i.infoAt != never {
@@ -279,7 +285,8 @@ func (c *Core) cacheEntry(i *instance) resp.Value {
 	return resp.List(resp.Int(i.infoAge(c.now.Mono)), text)
 }
 
-// showMyID waits for no write but that of the id: peers ask ahead of all else.
+// showMyID handles SENTINEL MYID. The reply waits for the disk only until the ID itself is saved: peers send this
+// command first on each connection, so a stalled write would delay every reply behind it.
 //
 // Rule: E-6.
 func (c *Core) showMyID(in Request) {
@@ -294,7 +301,7 @@ func (c *Core) pendingScripts(in Request) { c.reply(in.ID, c.scripts.Pending(c.n
 
 func (c *Core) showRole(in Request) { c.reply(in.ID, c.roleReply()) }
 
-// roleReply is the reply of ROLE.
+// roleReply returns the reply to ROLE: "sentinel" and the names of all masters.
 //
 // Rule: K-4.
 func (c *Core) roleReply() resp.Value {
@@ -305,13 +312,12 @@ func (c *Core) roleReply() resp.Value {
 	return resp.List(resp.Str("sentinel"), resp.List(names...))
 }
 
-// showInfo gives the sentinel section of INFO.
+// showInfo replies with the sentinel section of INFO. The listener provides the other sections.
 func (c *Core) showInfo(in Request) {
 	c.reply(in.ID, resp.Str(string(c.infoSection(make([]byte, 0, 256+96*len(c.masters)), c.now.Mono))))
 }
 
-// infoSection appends the sentinel section of INFO, with a line of our own while
-// the last write of the file has failed.
+// infoSection appends the sentinel section of INFO to b.
 //
 // Rule: K-3, R-8.
 func (c *Core) infoSection(b []byte, now time.Duration) []byte {

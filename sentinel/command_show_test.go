@@ -59,7 +59,7 @@ func TestMasterFieldsWhenDownAndFailingOver(t *testing.T) {
 	require.Equal(t, "2000", v["o-down-time"])
 }
 
-// rowOf describes m without a step, so that nothing is judged anew.
+// rowOf describes m without a step, so that no state is re-evaluated.
 func (c *Core) rowOf(m *master) resp.Value {
 	l := c.printer()
 	l.master(m)
@@ -173,7 +173,7 @@ func TestGetMasterAddr(t *testing.T) {
 	require.Contains(t, r.c.infoText(), "address=10.0.0.1:6379,")
 }
 
-// addrReply asks outside a step, so that the failover does not move on.
+// addrReply queries outside a step, so that the failover does not advance.
 func addrReply(c *Core, name string) string {
 	c.getMasterAddr(request(1, "sentinel", "get-master-addr-by-name", name))
 	a := c.out[len(c.out)-1].Action.(Respond)

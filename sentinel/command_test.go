@@ -10,8 +10,8 @@ import (
 	"gosentinel/internal/wire/command"
 )
 
-// Rule: K-1.1, K-1.2: the core answers what the listener does not: all of SENTINEL but
-// HELP, and three others. Aliases are their originals by then.
+// Rule: K-1.1, K-1.2: the core handles every SENTINEL subcommand except HELP, and three other commands.
+// The listener has resolved aliases by then.
 func TestHandlersAreThoseOfTheTable(t *testing.T) {
 	others := []string{"info", "publish", "role"}
 	ofDaemon := []string{"help", "history", "proxy", "reload", "settings"}
@@ -47,8 +47,7 @@ func TestNewRequest(t *testing.T) {
 	}
 }
 
-// Rule: C-84: what is shown or kept of a request does not tell the new name of a
-// command.
+// Rule: C-84: a request's name does not reveal the new name of a renamed command.
 func TestNameOfARequest(t *testing.T) {
 	renamed := command.NewTable()
 	require.NoError(t, renamed.Rename("sentinel", "hidden"))

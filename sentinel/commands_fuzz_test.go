@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Any request that the listener passes on gets exactly one answer, by MONITOR's
+// Any request that the listener passes on gets exactly one reply, by MONITOR's
 // deadline at the latest, and breaks nothing.
 func FuzzRequest(f *testing.F) {
 	for _, cmd := range commands.Must("sentinel").Subcommands {
@@ -24,7 +24,7 @@ func FuzzRequest(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text []byte) {
 		in, err := NewRequest(commands, 1, "", bytes.Split(text, []byte(" ")))
 		if err != nil || handlers[in.Command.FullName].run == nil {
-			return // the listener answers
+			return // the listener replies
 		}
 		in.ScriptPaths()
 		st := around(watched("mm", "10.0.0.1", 6379, 2), 1, 1)

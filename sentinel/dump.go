@@ -13,8 +13,8 @@ import (
 	"gosentinel/quorum"
 )
 
-// Dump writes the whole state as sorted text, for tests, digests and debugging.
-// Equal cores give equal text; secrets are masked. The error is that of w.
+// Dump writes the core's state as sorted text, for tests, digests and debugging. Equal cores produce equal text, and
+// secrets are masked. It returns the first error of w.
 func (c *Core) Dump(w io.Writer) error {
 	b := bufio.NewWriter(w)
 	d := dumper{b}
@@ -107,7 +107,7 @@ func (d dumper) master(m *master) {
 	}
 }
 
-// instance writes what instances of all kinds have.
+// instance writes the state that masters, replicas and peers share, and the INFO of a server.
 func (d dumper) instance(depth int, i *instance) {
 	l := i.link
 	d.line(depth, "link cmd=%d/%d pub=%d/%d sharers=%d ping=%t,%s ok=%s reply=%s rtt=%s refused=%s own=%t proof=%s,%t",
@@ -130,7 +130,7 @@ func addrText(i *instance) string {
 	return fmt.Sprintf("%q(%s):%d", i.addr.Host, i.addr.IP, i.addr.Port)
 }
 
-// at is a moment as text: - stands for never.
+// at formats a monotonic time, with "-" for never and "+" for farAway.
 func at(t time.Duration) string {
 	switch {
 	case t <= never:
@@ -141,6 +141,7 @@ func at(t time.Duration) string {
 	return t.String()
 }
 
+// masked shows only whether a secret is set.
 func masked(s *conf.Secret) string {
 	if s == nil || s.Reveal() == "" {
 		return "-"

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	findEvery   = 10 * time.Second // how often a master is looked at (G-7)
-	reasonsTold = 8                // replicas whose reasons stand in one text
+	findEvery   = 10 * time.Second // how often a master's findings are checked for the log
+	reasonsTold = 8                // the most per-instance reasons that one message lists
 )
 
 // findingSchedule is the state of a master's periodic check for findings.
@@ -25,7 +25,8 @@ type findingSchedule struct {
 	log  diagnose.Log
 }
 
-// stepResendsAndFindings does the work that is due every findEvery.
+// stepResendsAndFindings tracks the impairment of synchronous mode in every step. Every findEvery, it also resends
+// unacknowledged commands and this host's status to the peers, and logs the changes in m's findings.
 //
 // Rule: G-7.
 func (c *Core) stepResendsAndFindings(m *master) {
@@ -41,7 +42,7 @@ func (c *Core) stepResendsAndFindings(m *master) {
 	c.logFindings(m)
 }
 
-// logFindings logs the findings of m that have begun, and those that are resolved.
+// logFindings logs each finding of m once when it appears and once when it is resolved.
 func (c *Core) logFindings(m *master) {
 	for _, line := range m.findings.log.Update(c.findings(m), c.now.Mono) {
 		level := event.LevelNotice
@@ -52,7 +53,7 @@ func (c *Core) logFindings(m *master) {
 	}
 }
 
-// processFindings are the findings that belong to no master.
+// processFindings returns the findings that belong to no master: those of this Sentinel and of whole clusters.
 func (c *Core) processFindings() diagnose.List {
 	found := c.ownFindings()
 	for _, rc := range c.clusters {
@@ -61,6 +62,8 @@ func (c *Core) processFindings() diagnose.List {
 	return found
 }
 
+// publicFinding converts f for the API. A finding about this Sentinel gets its address, so that it can be
+// distinguished from those of its peers.
 func (c *Core) publicFinding(f diagnose.Finding) status.Finding {
 	public := f.Public()
 	if f.Subject.Role == diagnose.RoleSelf && len(c.masters) > 0 {
@@ -77,7 +80,8 @@ func (c *Core) problems(found diagnose.List) status.Problems {
 	return status.ProblemsOf(public)
 }
 
-// originals is how many of m's peers are none of ours, as far as is known (E-5).
+// originals counts the voting peers that are not known to run gosentinel. They are treated as Redis Sentinel, which
+// lacks gosentinel's safeguards.
 func (m *master) originals() (n int) {
 	for _, p := range m.peers {
 		if p.counts() && !p.link.isGosentinel {
@@ -87,12 +91,12 @@ func (m *master) originals() (n int) {
 	return n
 }
 
-// someEligible reports whether a replica could be promoted, as things stand.
+// someEligible reports whether any replica of m could be promoted now.
 func (c *Core) someEligible(m *master) bool {
 	return c.decision(m).chosen() != nil
 }
 
-// rejections says why no replica can be promoted, of some of them.
+// rejections lists why replicas cannot be promoted, for at most reasonsTold of them.
 func (c *Core) rejections(m *master) string {
 	var reasons []string
 	for k, report := range c.decision(m).replicas() {
@@ -106,7 +110,7 @@ func (c *Core) rejections(m *master) string {
 	return strings.Join(reasons, "; ")
 }
 
-// showFindings lists what holds now, of one master or of all.
+// showFindings handles SENTINEL FINDINGS, which lists the current findings of one master or cluster, or of all.
 //
 // Rule: G-8, CL-6.
 func (c *Core) showFindings(in Request) {
@@ -136,7 +140,7 @@ func (c *Core) showFindings(in Request) {
 	c.reply(in.ID, resp.List(l.Maps()...))
 }
 
-// finding is a row of SENTINEL FINDINGS.
+// finding writes one row of SENTINEL FINDINGS.
 func (t printer) finding(f diagnose.Finding, since time.Duration) {
 	public := t.c.publicFinding(f)
 	instance := ""
@@ -167,7 +171,7 @@ func (c *Core) describeSubject(s diagnose.Subject) string {
 	return fmt.Sprintf("%s %s %s %d @ %s %s %d", k, s.Name, s.Host, s.Port, m.name, m.addr.Shown(c.announceHostnames), m.addr.Port)
 }
 
-// noteBadHello remembers a hello for the findings of the master that it names.
+// noteBadHello records a rejected hello, which becomes a finding of the master that it names.
 func (c *Core) noteBadHello(name string, h diagnose.BadHello) {
 	if m := c.byName[name]; m != nil {
 		m.badHellos.Note(h, c.now.Mono)

@@ -15,7 +15,7 @@ import (
 // This file gathers the facts for package diagnose. It runs for every overview, so it formats nothing
 // for a healthy master, and gathers a costly fact only if a rule can use it.
 
-// findings returns what holds of m now.
+// findings returns the current findings of m. It only gathers facts; package diagnose has the rules and the wording.
 //
 // Rule: G-9.
 func (c *Core) findings(m *master) diagnose.List {
@@ -55,7 +55,7 @@ func (c *Core) findings(m *master) diagnose.List {
 	return s.Findings()
 }
 
-// ownFindings are about this Sentinel, and affect each of its masters.
+// ownFindings returns the findings about this Sentinel itself, which affect all its masters.
 func (c *Core) ownFindings() diagnose.List {
 	self := diagnose.Self{WallMS: c.now.Wall, SignsHellos: c.signsHellos(), AcceptsAnonymous: c.acceptsAnonymous()}
 	self.SaveError, self.Certificate = c.diskProblem(), c.certificate
@@ -65,7 +65,7 @@ func (c *Core) ownFindings() diagnose.List {
 	return self.Findings()
 }
 
-// subject names i in a finding.
+// subject identifies i in a finding.
 func (c *Core) subject(i *instance) diagnose.Subject {
 	roles := [...]diagnose.Role{kindMaster: diagnose.RoleMaster, kindReplica: diagnose.RoleReplica, kindPeer: diagnose.RolePeer}
 	return diagnose.Subject{Role: roles[i.kind], Master: i.of.name, Name: i.name, Host: i.addr.Shown(c.announceHostnames), Port: i.addr.Port}
@@ -119,6 +119,8 @@ func (c *Core) replicaFacts(r *replica) diagnose.Replica {
 	return f
 }
 
+// peerFacts includes the forwarded commands that p has failed to acknowledge, but not those whose reply is still
+// awaited.
 func (c *Core) peerFacts(p *peer) diagnose.Peer {
 	f := diagnose.Peer{
 		Instance: c.instanceFacts(&p.instance), IsVoter: p.counts(),
@@ -148,6 +150,8 @@ func (c *Core) settingFacts(m *master) diagnose.Settings {
 	return f
 }
 
+// conditionFacts returns the faults that supervisors have reported. A server that is not monitored, for example
+// because it has never started, has no instance, so its fault is attributed to the master.
 func (c *Core) conditionFacts(m *master) (all []diagnose.Condition) {
 	for _, x := range c.currentConditions(m) {
 		i := m.instanceAt(x.addr)
@@ -159,6 +163,7 @@ func (c *Core) conditionFacts(m *master) (all []diagnose.Condition) {
 	return all
 }
 
+// hostFacts returns the Sentinel hosts that have a problem: a failed save, an expiring certificate or a failing proxy.
 func (c *Core) hostFacts(m *master) (all []diagnose.Host) {
 	c.eachHost(m, func(i *instance, host string, s hostStatus) {
 		h := diagnose.Host{Name: host, SaveError: s.NotSaved, Certificate: s.Certificate}
@@ -175,7 +180,8 @@ func (c *Core) hostFacts(m *master) (all []diagnose.Host) {
 	return all
 }
 
-// hasBrokenLink reports whether r responds, but does not replicate from a working master.
+// hasBrokenLink reports whether r responds but does not replicate. It is false while the master is down, loading,
+// unreachable or failing over, because the fault is then not the replica's.
 //
 // Rule: O-141.
 func (c *Core) hasBrokenLink(r *replica) bool {
@@ -188,7 +194,8 @@ func (c *Core) hasBrokenLink(r *replica) bool {
 	return !m.sdown && !m.loading() && m.failover.state == stateNone && c.unreachable(m) == nil
 }
 
-// lostSpare returns a replica whose absence leaves a synchronous group without a spare member, or nil.
+// lostSpare returns a replica whose absence leaves a synchronous group without a spare member, or nil. Without a
+// spare, the loss of one more member stops writes.
 func (c *Core) lostSpare(m *master, members []status.SyncMember) *replica {
 	var absent *replica
 	valid := 0
@@ -220,11 +227,11 @@ func (r *replica) holdsOtherDataSet() bool {
 	return own.ReplID != master.ReplID && own.ReplID != master.ReplID2 && own.ReplID2 != master.ReplID
 }
 
-// This file gives the package advice its facts.
+// The functions below gather the facts for package advice.
 //
 // Rule: O-142.
 
-// advised describes the group of m for the steps of its findings.
+// advised describes the deployment of m, so that a finding can recommend the commands that fit it.
 func (c *Core) advised(m *master) advice.Group {
 	g := advice.Group{Name: m.familyName(), IsCluster: m.shard != nil, Deployment: advice.SelfManaged}
 	if m.hasSupervisedServer() {
@@ -244,7 +251,8 @@ func (c *Core) renewalGroup() advice.Group {
 	return advice.Group{Name: m.familyName(), Deployment: c.supervisedDeployment(m)}
 }
 
-// supervisedDeployment tells init from a set-up, such as the Compose file, that only uses its supervisor.
+// supervisedDeployment returns how a supervised group was deployed. A set-up such as the Compose file uses the
+// supervisor without the files that init generates, so advice about those files would not apply to it.
 func (c *Core) supervisedDeployment(m *master) advice.Deployment {
 	deployment := advice.SupervisedAt(m.addr.Shown(c.announceHostnames))
 	hasFilesOfInit := c.general.StateFile != "" && c.signsHellos()
@@ -254,7 +262,8 @@ func (c *Core) supervisedDeployment(m *master) advice.Deployment {
 	return deployment
 }
 
-// respondingNode returns a master that is up and that the other nodes know, or else the first master.
+// respondingNode returns a node on which an operator can run a suggested command: a master that is up and that the
+// other nodes know, or else the first master.
 func (rc *redisCluster) respondingNode() *instance {
 	for _, m := range rc.shards {
 		at := m.currentInstance()
@@ -266,8 +275,8 @@ func (rc *redisCluster) respondingNode() *instance {
 	return rc.shards[0].currentInstance()
 }
 
-// Access is the input that says whether clients must authenticate to this Sentinel. The ACL users
-// decide that, and the core does not have them. Until the first such input, it goes by requirepass.
+// Access is the input that says whether clients must authenticate to this Sentinel. That depends on the ACL users,
+// which the core does not have. Until the first such input, the core relies on requirepass.
 type Access struct{ LoginRequired bool }
 
 func (Access) isInput() {}

@@ -17,20 +17,20 @@ import (
 //
 // Rule: D-8, D-17.
 
-// promotionRisk is what a promotion of a server would lose.
+// promotionRisk describes what promoting the server at addr would lose.
 type promotionRisk struct {
 	addr replication.Addr
 	text string
 }
 
-// lostWrites outlasts a change of master.
+// lostWrites has the latest report of lost writes and the evidence for the next one. It outlasts a change of master.
 type lostWrites struct {
 	record  lostwrites.Record
 	tracker lostwrites.Tracker
 }
 
-// noteOutdatedReplicas remembers the replicas that are not known to have the data of a missing master.
-// Every Sentinel does so, because only the leader learns the risk of its own decision.
+// noteOutdatedReplicas records which replicas may lack data of a missing master, so that the loss can be reported if
+// one of them is promoted. Every Sentinel does so, because a peer's hello announces a promotion without its risk.
 func (m *master) noteOutdatedReplicas(d *decision, publishPeriod time.Duration) {
 	isMissing := m.sdown && (!m.connected() || m.infoAt < m.sdownSince)
 	for k, r := range m.replicas {
@@ -56,8 +56,8 @@ func (m *master) noteOutdatedReplicas(d *decision, publishPeriod time.Duration) 
 	}
 }
 
-// missedBeforeFailure is for how long r is known to have received nothing while its master still replied.
-// A link that a network partition has silenced counts as up until repl-timeout.
+// missedBeforeFailure returns for how long r is known to have received nothing while its master still replied. It also
+// uses the time of the last I/O, because a partitioned link counts as up until repl-timeout.
 func (r *replica) missedBeforeFailure() time.Duration {
 	if r.hasFinalStream() {
 		return 0
@@ -68,11 +68,14 @@ func (r *replica) missedBeforeFailure() time.Duration {
 	return max(0, min(r.infoAt, r.of.lastResponse())-silentSince)
 }
 
+// isOutdated reports whether a replica has never synchronized, or has been disconnected for too long to count as
+// current.
 func isOutdated(r *bestcopy.Report, limits replication.Limits) bool {
 	return r.Candidate.Unsynced || r.Candidate.LinkDown > limits.MaxLinkDown
 }
 
-// noteReplacement runs when the server at addr is about to replace m.
+// noteReplacement runs when the server at addr is about to replace m. It reports a known risk, and keeps the times
+// that the switch resets, which are needed to evaluate the new master's first INFO.
 func (c *Core) noteReplacement(m *master, addr replication.Addr) {
 	c.recordRisk(m, addr)
 	var missed time.Duration
@@ -85,7 +88,7 @@ func (c *Core) noteReplacement(m *master, addr replication.Addr) {
 	}
 }
 
-// recordRisk reports what was known against the server at addr, which is becoming the master.
+// recordRisk reports possible lost writes if a risk was noted for the server at addr, which is becoming the master.
 func (c *Core) recordRisk(m *master, addr replication.Addr) {
 	k := slices.IndexFunc(m.copies.risks, func(r promotionRisk) bool { return r.addr.Same(addr) })
 	if k < 0 {
@@ -95,7 +98,8 @@ func (c *Core) recordRisk(m *master, addr replication.Addr) {
 	m.forgetRisk(addr)
 }
 
-// observeWrites takes the INFO of an accepted master.
+// observeWrites tracks the replication stream in an accepted master's INFO. When the master process has changed, it
+// checks whether the new one lacks writes of its predecessor.
 func (c *Core) observeWrites(m *master) {
 	tracker := &m.lostWrites.tracker
 	if tracker.IsNewProcess(m.info.RunID) {
@@ -105,6 +109,8 @@ func (c *Core) observeWrites(m *master) {
 	tracker.ObserveMaster(m.addr, &m.info, m.infoText, c.now.Mono)
 }
 
+// newTakeover gathers the facts for comparing the new master process with its predecessor. Hellos are replicated too,
+// so it estimates their volume: a gap that they can explain is no lost write.
 func (c *Core) newTakeover(m *master) lostwrites.Takeover {
 	tracker, first := &m.lostWrites.tracker, replication.ProcessOf(&m.info)
 	if m.copies.first.RunID == first.RunID {
@@ -128,13 +134,15 @@ func (c *Core) newTakeover(m *master) lostwrites.Takeover {
 	}
 }
 
-// observeFormerMaster takes a replica's INFO. Only the return of an isolated master shows what it has accepted.
+// observeFormerMaster checks whether r's INFO is that of the former master. Only the return of an isolated master
+// shows which writes it has accepted.
 func (c *Core) observeFormerMaster(r *replica) {
 	if r.of.lostWrites.tracker.ObserveOther(r.addr, &r.info, r.infoText, c.now.Mono) {
 		c.reportTakeover(r.of)
 	}
 }
 
+// reportTakeover records lost writes if the latest change of master shows any, at most once for each change.
 func (c *Core) reportTakeover(m *master) {
 	t := &m.lostWrites.tracker
 	if evidence := t.TakeEvidence(); evidence != "" {
@@ -142,10 +150,11 @@ func (c *Core) reportTakeover(m *master) {
 	}
 }
 
+// recordLostWrites saves a loss that this Sentinel has detected, and sends it to the peers.
 func (c *Core) recordLostWrites(m *master, loss diagnose.WriteLoss) {
 	loss.ShowsHostNames = c.announceHostnames
 	loss.HasJournal = m.hasSupervisedServer() && m.shard == nil // a cluster has no journal
-	// It must replace a record from a peer whose clock is ahead.
+	// The timestamp must exceed that of the current record, which may come from a peer whose clock is ahead.
 	c.keepLostWrites(m, loss.Record(max(c.now.Wall, m.lostWrites.record.At+1)))
 	for _, p := range m.peers {
 		c.shareLostWrites(p)
@@ -157,7 +166,8 @@ func (c *Core) keepLostWrites(m *master, r lostwrites.Record) {
 	c.historyChanged(m)
 }
 
-// acknowledgeLostWrites keeps an empty record, which a peer that has missed the command cannot undo.
+// acknowledgeLostWrites clears the finding for SENTINEL ACK. It stores a newer, empty record instead of deleting the
+// old one, so that a peer that has missed the command cannot bring the finding back.
 func (c *Core) acknowledgeLostWrites(m *master) {
 	if record := m.lostWrites.record; record.IsShown(c.now.Wall) {
 		c.keepLostWrites(m, lostwrites.Record{At: max(c.now.Wall, record.At+1)})
@@ -167,7 +177,8 @@ func (c *Core) acknowledgeLostWrites(m *master) {
 // lossWord marks a SENTINEL ACK that carries a record. The peers' ACL users may already run that command.
 const lossWord = "LOSS"
 
-// shareLostWrites is needed because only the leader, or the Sentinel that demotes the former master, may have the evidence.
+// shareLostWrites sends the current record to p, because only the leader, or the Sentinel that demotes the former
+// master, may have the evidence.
 func (c *Core) shareLostWrites(p *peer) {
 	record := p.of.lostWrites.record
 	canReceive := p.connected() && p.link.isGosentinel && !p.mute() && !p.link.full()
@@ -176,20 +187,22 @@ func (c *Core) shareLostWrites(p *peer) {
 	}
 }
 
+// receiveLostWrites handles a record that a peer has sent with shareLostWrites, and adopts it if it is newer.
 func (c *Core) receiveLostWrites(id ReqID, m *master, word string) {
 	record, isValid := lostwrites.ParseRecord(word)
 	if !isValid {
 		c.refuse(id, "ERR Invalid record of lost writes")
 		return
 	}
-	// The Sentinels notice one promotion within a hello period, and each keeps its own account of it.
+	// Records that are less than a hello period apart describe the same promotion, so each Sentinel keeps its own.
 	if record.IsCurrent(c.now.Wall) && record.Replaces(m.lostWrites.record, c.params.PublishPeriod) {
 		c.keepLostWrites(m, record)
 	}
 	c.reply(id, resp.OK)
 }
 
-// loadLostWrites ignores an unusable record, which must not prevent startup.
+// loadLostWrites restores the record from the configuration. It ignores an unusable one, which must not prevent
+// startup.
 func (c *Core) loadLostWrites(m *master) {
 	word := m.options.LostWrites
 	m.options.LostWrites = ""
@@ -200,7 +213,7 @@ func (c *Core) loadLostWrites(m *master) {
 	m.lostWrites.record = record
 }
 
-// savedLostWrites returns "" once the record has expired.
+// savedLostWrites returns the record for the configuration file, or "" once it has expired.
 func (c *Core) savedLostWrites(m *master) string {
 	if !m.lostWrites.record.IsCurrent(c.now.Wall) {
 		return ""

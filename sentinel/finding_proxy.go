@@ -32,13 +32,14 @@ type ProxyService struct {
 
 func (ProxyService) isInput() {}
 
+// noteProxyService replaces the status of a local proxy, and sends the change to the peers.
 func (c *Core) noteProxyService(in ProxyService) {
 	c.proxies = slices.DeleteFunc(c.proxies, func(p ProxyService) bool { return p.ID == in.ID })
 	c.proxies = append(c.proxies, in)
 	c.shareChangedStatus()
 }
 
-// failsFor reports whether a proxy's failure is a finding of m.
+// failsFor reports whether p is failing in a way that should be a finding of m.
 func (c *Core) failsFor(m *master, p ProxyService) bool {
 	if !isFailing(p) {
 		return false
@@ -48,7 +49,7 @@ func (c *Core) failsFor(m *master, p ProxyService) bool {
 	if hasOutage && !p.IsLocal {
 		return false
 	}
-	// In a cluster, it belongs to the shard whose master does not reply, or else to the first.
+	// In a cluster, the failure belongs to the shard whose master does not reply, or else to the first.
 	hasServer := func(x *master) bool { return replication.Join(x.addr.IP, x.addr.Port) == p.Server }
 	if slices.ContainsFunc(m.family(), hasServer) {
 		return hasServer(m)
@@ -62,12 +63,14 @@ func (c *Core) hasJustSwitched(m *master) bool {
 	return m.switched.at != never && c.now.Mono < m.switched.at+service.ErrorsExpireAfter
 }
 
+// cannotServe reports whether this Sentinel already knows a reason why a proxy cannot serve m's clients.
 func (c *Core) cannotServe(m *master) bool {
 	lacksMajority := m.usesLeases() && c.usable(m) < quorum.Majority(m.voters())
 	isRefusing := m.shard != nil && m.shard.of.member(m.currentInstance().addr).refusingSince != never
 	return m.sdown || lacksMajority || isRefusing || c.hasPausedWrites(m) || m.impairment() != nil || c.isSyncImpaired(m)
 }
 
+// proxyDetails lists the embedded proxies of this Sentinel and of the peers that have reported theirs.
 func (c *Core) proxyDetails(m *master) (all []status.ProxyDetail) {
 	c.eachHost(m, func(i *instance, host string, s hostStatus) {
 		for _, p := range s.Proxies {
@@ -84,8 +87,8 @@ func (c *Core) proxyDetails(m *master) (all []status.ProxyDetail) {
 	return all
 }
 
-// allProxiesFail needs failing proxies at a majority of the Sentinels. With fewer, the other peers may not
-// have reported yet, or most clients use other endpoints.
+// allProxiesFail reports whether no known proxy serves m's clients. It requires failing proxies at a majority of the
+// Sentinels: with fewer, the other peers may not have reported yet, or most clients use other endpoints.
 func (c *Core) allProxiesFail(m *master) bool {
 	failing, isAnyServing := 0, false
 	c.eachHost(m, func(_ *instance, _ string, status hostStatus) {
@@ -98,8 +101,8 @@ func (c *Core) allProxiesFail(m *master) bool {
 	return !isAnyServing && failing >= quorum.Majority(m.voters())
 }
 
-// ProxyRejected is the input that says that this Sentinel has rejected the password of a client
-// that called itself a standalone proxy. Anybody can cause it, so it only leads to a finding.
+// ProxyRejected is the input that says that this Sentinel has rejected the password of a client that identified itself
+// as a standalone proxy. Any unauthenticated client can cause it, so it only leads to a finding.
 //
 // Rule: O-150.
 type ProxyRejected struct {

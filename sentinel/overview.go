@@ -15,8 +15,8 @@ func (c *Core) reachability(i *instance) status.Reachability {
 	return status.Reachability{NeverReplied: i.link.neverReplied(), ConnectionError: c.connectionError(i), UnresponsiveMS: ms(c.unresponsiveFor(i.link))}
 }
 
-// Overviews gives some masters in figures: at most n, from the one at an index on,
-// in the order in which they came to be watched. It changes nothing.
+// Overviews returns the summaries of at most n masters, starting at index from, in the order in which they were added.
+// It changes nothing.
 //
 // Rule: O-7.
 func (c *Core) Overviews(from, n int) []status.Overview {
@@ -28,7 +28,7 @@ func (c *Core) Overviews(from, n int) []status.Overview {
 	return all
 }
 
-// Overview gives one master in figures; false if there is none of that name.
+// Overview returns the summary of one master, or false if there is none of that name.
 //
 // Rule: O-7.
 func (c *Core) Overview(name string) (status.Overview, bool) {
@@ -39,6 +39,7 @@ func (c *Core) Overview(name string) (status.Overview, bool) {
 	return c.overview(m), true
 }
 
+// overview gathers the figures, findings and diagnosis that status, the dashboard and the metrics show for m.
 func (c *Core) overview(m *master) status.Overview {
 	verdict, why := c.verdict(m)
 	o := status.Overview{
@@ -116,7 +117,7 @@ func (c *Core) syncReport(m *master) *status.SyncStatus {
 	return &status
 }
 
-// stateOf is how a master is, in one word.
+// stateOf returns the state of m for the API. TILT takes precedence, because it suspends failure detection.
 func (c *Core) stateOf(m *master) string {
 	switch {
 	case c.tilt:
@@ -131,8 +132,8 @@ func (c *Core) stateOf(m *master) string {
 	return "up"
 }
 
-// Detail gives one master with all that is known around it; false if there is none
-// of that name. It changes nothing.
+// Detail returns one master with its options, replicas, peers and findings, or false if there is none of that name. It
+// changes nothing.
 //
 // Rule: O-7.
 func (c *Core) Detail(name string) (status.Detail, bool) {
@@ -148,7 +149,7 @@ func (c *Core) Detail(name string) (status.Detail, bool) {
 		d.FailoverState = m.failover.state.String()
 	}
 	for _, o := range conf.AllOptions() {
-		if o.Shown || o.Name == "down-after-milliseconds" { // SENTINEL MASTER has it among the fields of every instance
+		if o.Shown || o.Name == "down-after-milliseconds" { // not Shown only because every instance's row has it
 			d.Options[o.Name] = string(o.Append(nil, &m.options))
 		}
 	}
@@ -183,6 +184,7 @@ func (c *Core) Detail(name string) (status.Detail, bool) {
 	return d, true
 }
 
+// followsCurrentMaster reports whether r is configured to replicate from the master to which clients are sent.
 func (c *Core) followsCurrentMaster(r *replica) bool {
 	m := r.of
 	if r.role != replication.Replica {
@@ -229,7 +231,7 @@ func (c *Core) ReportingPeers(name string) map[string]string {
 	return addresses
 }
 
-// condition is how we see an instance, in one word.
+// condition returns the state of a replica or peer for the API.
 func (i *instance) condition() string {
 	switch {
 	case i.sdown:
@@ -240,7 +242,7 @@ func (i *instance) condition() string {
 	return "up"
 }
 
-// replicaNamed finds a replica by its name; there is one.
+// replicaNamed returns the replica with that name, or nil.
 func (m *master) replicaNamed(name string) *replica {
 	for _, r := range m.replicas {
 		if r.name == name {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// BenchmarkOverviews is one look at 16 masters that are well, which the loop waits for.
+// BenchmarkOverviews measures one query of 16 healthy masters, which blocks the event loop.
 func BenchmarkOverviews(b *testing.B) {
 	boot := around(watched("mm0", "10.0.0.1", 6379, 2), 2, 2)
 	for i := 1; i < 16; i++ {

@@ -13,7 +13,7 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// What others look at has figures of all that is known, and no password.
+// The detail of a master covers all its instances, and contains no password.
 //
 // Rule: O-7, O-22, O-26, O-27.
 func TestDetail(t *testing.T) {

@@ -19,7 +19,8 @@ var attemptCauses = [...]string{
 	ofDispute: outage.CauseRepair, ofHandover: outage.CauseRepair,
 }
 
-// report records an event of m. It runs before the later events of the same step.
+// report records an event of m in its outage report. An SDOWN, a vote, a failover attempt or a switch opens a report
+// if there is none. It runs before the later events of the same step.
 func (c *Core) report(t event.Type, e *event.Event, m *master) {
 	switch t {
 	case event.SDown:
@@ -104,7 +105,8 @@ func (c *Core) openReport(m *master, cause string) *outage.Report {
 	return m.openReport
 }
 
-// closeReport ends m's report, if one is open, and emits it.
+// closeReport ends m's report, if one is open, and emits it to be stored. An election that has only changed the
+// members of a synchronous group is routine, so its report is discarded.
 func (c *Core) closeReport(m *master, result outage.Result) {
 	x := m.openReport
 	if x == nil {
@@ -140,7 +142,8 @@ func (c *Core) reportHold(m *master) {
 	}
 }
 
-// reportVote records this Sentinel's vote.
+// reportVote records this Sentinel's vote. The first vote also stores the unfinished report, so that a record remains
+// if this Sentinel crashes during the failover.
 func (c *Core) reportVote(m *master, e *event.Event) {
 	x := c.openReport(m, outage.CauseLearnt)
 	isClusterSwitch := c.creditCluster(m, c.successor(m))
@@ -157,8 +160,8 @@ func (c *Core) reportVote(m *master, e *event.Event) {
 	}
 }
 
-// creditCluster attributes the promotion of m's successor r, which may be nil, to the cluster if
-// that applies, and reports whether it does. m must have an open report.
+// creditCluster records that Redis Cluster itself, not a Sentinel, has promoted m's successor r, if that applies, and
+// reports whether it does. r may be nil. m must have an open report.
 func (c *Core) creditCluster(m *master, r *replica) bool {
 	return r != nil && m.ofCluster() && m.openReport.CreditCluster(c.now.Mono, r.name)
 }
@@ -180,7 +183,8 @@ var losses = map[event.LogCode]string{
 	event.LogSyncLossAccepted: status.LossAccepted, event.LogSyncColdStart: status.LossColdStart, event.LogBestCopyPromoted: status.LossBestCopy,
 }
 
-// reportLoss records a log line if it is in losses.
+// reportLoss records a log line that warns of possible data loss, and stores the report immediately so that the
+// warning survives a crash. It ignores other lines.
 //
 // Rule: O-122.
 func (c *Core) reportLoss(e *event.Event) {
@@ -224,7 +228,7 @@ func (c *Core) reportSwitch(m *master, to string, isOwn bool) {
 		m.openReport = nil // an outage of the configured address was not one of the master
 		return
 	}
-	// This Sentinel's own switch has waited for the disk and is published only now. It already has a report.
+	// This Sentinel has already made and reported this switch, whose event was waiting for the disk.
 	if to == c.replicaName(m.addr) {
 		c.closeReport(m, outage.Superseded)
 		return
@@ -235,7 +239,7 @@ func (c *Core) reportSwitch(m *master, to string, isOwn bool) {
 	c.closeReport(m, outage.Switched)
 }
 
-// reportRecovery ends or discards the open report of a master that is responding again.
+// reportRecovery ends the open report of a master that responds again. A negligible outage leaves no report.
 func (c *Core) reportRecovery(m *master) {
 	if m.openReport.IsNegligible(c.now.Mono) {
 		m.openReport = nil

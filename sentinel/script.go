@@ -22,6 +22,7 @@ func (c *Core) queueScript(job scripts.Job) {
 	c.touch(&c.scripts)
 }
 
+// act starts the scripts that are due, and kills those that have run for too long.
 func (s *scriptNode) act(c *Core) {
 	for _, order := range s.Advance(c.now.Mono, c.params.ScriptMaxRuntime) {
 		j := order.Job
@@ -36,7 +37,8 @@ func (s *scriptNode) act(c *Core) {
 
 func (s *scriptNode) due(c *Core) time.Duration { return s.Due(c.params.ScriptMaxRuntime) }
 
-// scriptUp records that a script has started. A failure to start counts as exit code 2.
+// scriptUp records that a script has started. PID 0 means that it could not start, which counts as exit code 2, so
+// that it is not retried.
 //
 // Rule: B-924.
 func (c *Core) scriptUp(in ScriptUp) {
@@ -63,6 +65,8 @@ func (c *Core) scriptDone(in ScriptDone) {
 	c.scriptEnded(j, in.Code, in.Signal)
 }
 
+// scriptEnded passes the result to the queue, which may schedule a retry, and publishes -script-error if the script
+// has failed permanently.
 func (c *Core) scriptEnded(j *scripts.Job, code, signal int) {
 	c.touch(&c.scripts)
 	if c.scripts.Exited(j, code, signal, c.now.Mono, c.params.ScriptRetryDelay) {

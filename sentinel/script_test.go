@@ -12,7 +12,7 @@ import (
 	"gosentinel/sentinel/event"
 )
 
-// scripted is a rig whose master has a notification script, with n events told.
+// scripted returns a rig whose master has a notification script, after n events.
 func scripted(t *testing.T, n int) (*rig, []Effect) {
 	t.Helper()
 	r := newRig(t, watched("mm", "10.0.0.1", 6379, 2))
@@ -82,7 +82,7 @@ func TestScriptThatCannotStart(t *testing.T) {
 // Rule: B-924.
 func TestScriptRetries(t *testing.T) {
 	r, es := scripted(t, 1)
-	r.c.byName["mm"].options.NotificationScript = "" // what the clock brings is not told
+	r.c.byName["mm"].options.NotificationScript = "" // events caused by timers queue no script
 	var delays []time.Duration
 	for {
 		job := runs(es)[0].Job
@@ -111,7 +111,7 @@ func TestScriptRetries(t *testing.T) {
 func TestScriptTimeout(t *testing.T) {
 	r, es := scripted(t, 1)
 	require.Equal(t, "+OK", r.line("sentinel", "debug", "script-max-runtime", "100", "tilt-trigger", "100000000"))
-	r.advance(time.Hour) // the clock begins when it has really started
+	r.advance(time.Hour) // the timeout counts from the actual start
 	require.Empty(t, killed(r.step(Tick{})))
 	r.step(ScriptUp{Job: runs(es)[0].Job, PID: 77})
 	r.advance(100 * time.Millisecond)

@@ -13,9 +13,9 @@ type SecretReloaded struct{ File conf.SecretFile }
 
 func (SecretReloaded) isInput() {}
 
-// secretReloaded switches to the new passwords. It logs in again on the open connections instead
-// of closing them: a failed AUTH leaves a connection logged in, so a password that a server does
-// not know yet is reported without making that server look down.
+// secretReloaded switches to the new passwords. It repeats AUTH on the open connections instead of closing them: a
+// failed AUTH leaves a connection logged in, so a password that a server does not know yet is reported without making
+// that server appear down.
 //
 // Rule: C-160.
 func (c *Core) secretReloaded(in SecretReloaded) {
@@ -45,6 +45,7 @@ func (c *Core) retryAuth(l *link) {
 	}
 }
 
+// sendAuth sends AUTH on cn, marked as secret so that traces mask it.
 func (c *Core) sendAuth(l *link, cn *conn, credentials []string) {
 	send := c.enlist(cn, pending{is: sendAuth}, [][]string{append([]string{l.word("AUTH")}, credentials...)})
 	send.Secret = true
@@ -66,7 +67,8 @@ func (c *Core) authPassFile(m *master) *conf.SecretFile {
 	return c.general.SecretFiles.Find(conf.AuthPassFile, m.configuredName())
 }
 
-// configuredName is the name under which the configuration has the options of m.
+// configuredName returns the name under which the configuration has m's options. For a shard, that is its cluster's
+// name.
 func (m *master) configuredName() string {
 	if m.shard == nil {
 		return m.name

@@ -13,7 +13,7 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// This file keeps the conditions that supervisors send with SENTINEL REGISTER. They become findings.
+// This file keeps what supervisors send with SENTINEL REGISTER: faults, which become findings, revisions and journals.
 //
 // Rule: M-26.
 
@@ -24,8 +24,8 @@ const (
 	maxConditions = 64
 )
 
-// serverCondition belongs to an address rather than an instance, because a failover replaces
-// instances, and a server that has never started has none.
+// serverCondition is a fault that a supervisor has reported. It belongs to an address rather than an instance, because
+// a failover replaces instances, and a server that has never started has none.
 type serverCondition struct {
 	addr       replication.Addr
 	code       diagnose.Code
@@ -47,7 +47,7 @@ type supervisorReport struct {
 
 // serverReports is what the supervisors of a group's servers have reported.
 type serverReports struct {
-	conditions []serverCondition // reported by supervisors (M-26)
+	conditions []serverCondition
 	journals   []serverJournal
 	final      finalOffset
 }
@@ -61,7 +61,9 @@ type finalOffset struct {
 	stopTimeout   time.Duration // 0 = not reported
 }
 
-// recordConditions replaces the conditions of the server at addr.
+// recordConditions stores what one SENTINEL REGISTER reports about the server at addr. Each registration lists all
+// current conditions, so an omitted one has ended, except for a failed start. Unknown servers outside a declared list
+// are ignored.
 func (c *Core) recordConditions(m *master, addr replication.Addr, runID string, texts map[string]string) {
 	if runID == m.runID {
 		milliseconds, _ := strconv.ParseInt(texts[membership.StopTimeout], 10, 32) // 0 if there is none
@@ -96,6 +98,8 @@ func (c *Core) recordConditions(m *master, addr replication.Addr, runID string, 
 	}
 }
 
+// recordProcessReport stores the conditions that describe the state of a monitored server's process, and are no
+// faults.
 func (c *Core) recordProcessReport(server *instance, texts map[string]string) {
 	c.recordRevision(server, texts)
 	if !server.process.isStopping {
@@ -109,6 +113,8 @@ func (c *Core) recordProcessReport(server *instance, texts map[string]string) {
 	server.process.lastBackup, _ = strconv.ParseInt(texts[membership.LastBackup], 10, 64) // 0 if there is none
 }
 
+// conditionHolds reports whether a reported fault still applies. It ends when its report expires or the server is
+// removed, and a failed start also ends once the server has finished loading.
 func (c *Core) conditionHolds(m *master, condition serverCondition) bool {
 	if c.now.Mono-condition.reportedAt >= conditionTTL {
 		return false
@@ -136,7 +142,7 @@ func (c *Core) currentConditions(m *master) []serverCondition {
 	return slices.DeleteFunc(sorted, func(condition serverCondition) bool { return !c.conditionHolds(m, condition) })
 }
 
-// startFailures lists the servers that their supervisors cannot start.
+// startFailures returns a reason for each server that its supervisor cannot start.
 func (e explainer) startFailures() (reasons []status.Reason) {
 	for _, condition := range e.c.currentConditions(e.m) {
 		if condition.code != diagnose.CodeStartFailed {
@@ -152,8 +158,8 @@ func (e explainer) startFailures() (reasons []status.Reason) {
 // noteSupervised records that a supervisor has registered the server.
 func (r *supervisorReport) noteSupervised() { r.supervised = true }
 
-// This file records the revisions that show which servers `apply` has left out. No decision depends on
-// them, because a rollout needs readiness and switchovers while the revisions differ.
+// Revisions show which servers `apply` has left out. No decision depends on them, because a rollout needs
+// readiness and switchovers while the revisions differ.
 //
 // Rule: M-55.
 
@@ -167,6 +173,7 @@ type revisionReport struct {
 	expires time.Duration
 }
 
+// recordRevision stores the configuration revision that i's supervisor reports, or clears it if there is none.
 func (c *Core) recordRevision(i *instance, conditions map[string]string) {
 	own, reported := membership.ParseRevision(conditions[membership.Revision])
 	if !reported {
@@ -195,16 +202,19 @@ func (c *Core) newestRevision(m *master) (newest int64, complete bool) {
 	return newest, complete
 }
 
-// This file relays what the supervisors report about their journals. No decision depends on it.
+// The Sentinel only relays the supervisors' journal summaries. No decision depends on them.
 //
 // Rule: M-85.
 
-// serverJournal belongs to an address, so that it outlasts the failover after that host's crash.
+// serverJournal is a supervisor's summary of its journal. It belongs to an address, so that it outlasts the failover
+// after that host's crash.
 type serverJournal struct {
 	addr    replication.Addr
 	summary string
 }
 
+// recordJournal replaces the journal summary of the server at addr, and drops those of servers that have left the
+// group.
 func (m *master) recordJournal(addr replication.Addr, summary string) {
 	m.journals = slices.DeleteFunc(m.journals, func(j serverJournal) bool { return j.addr.Same(addr) || m.instanceAt(j.addr) == nil })
 	if summary != "" {
@@ -212,6 +222,7 @@ func (m *master) recordJournal(addr replication.Addr, summary string) {
 	}
 }
 
+// journal adds i's journal summary to the current row, if its supervisor has reported one.
 func (t printer) journal(i *instance) {
 	for _, j := range i.of.journals {
 		if j.addr.Same(i.addr) {
@@ -221,6 +232,8 @@ func (t printer) journal(i *instance) {
 	}
 }
 
+// journalReach returns the earliest and the latest second that the journals of the running servers cover exactly, or
+// zero if there is none. The range between them may have gaps.
 func (m *master) journalReach() (reach status.JournalReach) {
 	var seconds []timeline.Second
 	for _, j := range m.journals {

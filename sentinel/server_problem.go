@@ -8,7 +8,8 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// resources returns nil if the server's INFO is missing or outdated.
+// resources returns the memory and persistence figures of i, or nil if it has sent no INFO on the current connection,
+// because older figures may be those of another process.
 func (i *instance) resources() *status.ServerResources {
 	if !i.reportedOnThisConnection() {
 		return nil
@@ -20,6 +21,8 @@ func (i *instance) resources() *status.ServerResources {
 	return r
 }
 
+// serverProblems returns the memory, persistence and replication problems of m's servers.
+//
 // Rule: M-53.
 func (c *Core) serverProblems(m *master) (problems []status.ServerProblem) {
 	m.eachServer(func(i *instance) {
@@ -28,7 +31,8 @@ func (c *Core) serverProblems(m *master) (problems []status.ServerProblem) {
 	return append(problems, c.replicationProblems(m)...)
 }
 
-// observeStreams takes from a loaded master's INFO how well each replica keeps up.
+// observeStreams records, from the INFO of a master that has loaded its data, the rejected writes, an offset against
+// which lag is measured, and each replica's full syncs.
 //
 // Rule: SY-21, SY-22.
 func (c *Core) observeStreams(m *master) {
@@ -43,7 +47,7 @@ func (c *Core) observeStreams(m *master) {
 	}
 }
 
-// lags reports whether r lacks what m had a few seconds ago. Its link can be up nevertheless.
+// lags reports whether r lacks writes that m had a few seconds ago. A replica can fall behind although its link is up.
 //
 // Rule: SY-21.
 func (m *master) lags(r *replica) bool {
@@ -60,6 +64,8 @@ func (m *master) lags(r *replica) bool {
 	return offset < m.checkpoints.Due()
 }
 
+// replicationProblems returns an import in progress, or else the replicas that lag or repeat full syncs. Those are
+// measured against the master's INFO, so there are none without a working master.
 func (c *Core) replicationProblems(m *master) (problems []status.ServerProblem) {
 	if c.isImporting(m) {
 		return []status.ServerProblem{{Address: c.replicaName(m.addr), Code: status.ProblemImporting, Text: c.importText(m)}}

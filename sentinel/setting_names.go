@@ -16,7 +16,8 @@ import (
 //
 // Rule: G-85, G-87.
 
-// resolveSettingNames keeps the IPs of those names current. It runs in each step of m.
+// resolveSettingNames keeps the IPs of the host names in those settings current. It runs in each step of m, and
+// registers m to be re-evaluated when the lookup of a candidate returns.
 func (c *Core) resolveSettingNames(m *master) {
 	if len(m.options.Candidates)+len(c.general.Zones) == 0 {
 		return
@@ -119,8 +120,8 @@ func (m *master) family() []*master {
 	return []*master{m}
 }
 
-// lacks reports whether m is the first of masters, their replicas have had a chance to be
-// discovered, and none of their instances matches.
+// lacks reports whether no instance of masters matches. It is false unless m is the first of them, so that an
+// unmatched setting is reported once, and while a master may still reveal replicas in its first INFO.
 func (c *Core) lacks(masters []*master, m *master, matches func(*instance) bool) bool {
 	if len(masters) == 0 || masters[0] != m {
 		return false

@@ -2,13 +2,12 @@ package sentinel
 
 import "gosentinel/sentinel/event"
 
-// simulation is the set of points at which this Sentinel is to die. The zero
-// simulation is none.
+// simulation is the set of points at which SENTINEL SIMULATE-FAILURE makes this Sentinel crash.
 //
 // Rule: K-2.15, B-750.
 type simulation uint8
 
-// The points, with the values that INFO shows.
+// The crash points. INFO shows these values in sentinel_simulate_failure_flags.
 const (
 	afterElection  simulation = 1 << iota // right after +elected-leader
 	afterPromotion                        // right after +promoted-slave
@@ -17,8 +16,8 @@ const (
 // crashStatus is the exit status of a simulated crash.
 const crashStatus = 99
 
-// simulateCrash ends the process if that is to happen at this point; what was
-// told before is told, and what it waits for is written, first.
+// simulateCrash exits the process if a crash was requested at this point. The exit follows the earlier effects and the
+// writes that they wait for, and dying suppresses all later effects.
 //
 // Rule: B-750.
 func (c *Core) simulateCrash(point simulation) {

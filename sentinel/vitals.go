@@ -2,7 +2,7 @@ package sentinel
 
 import "gosentinel/sentinel/status"
 
-// Vitals tells how we are. It changes nothing.
+// Vitals returns the health and counters of this Sentinel itself, for probes and metrics. It changes nothing.
 //
 // Rule: O-7.
 func (c *Core) Vitals() status.Vitals {
