@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"gosentinel/internal/base/plural"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/status"
 )
 
@@ -53,9 +53,14 @@ func (c *Core) Explanation(name string) (status.Explanation, bool) {
 	}
 	x.UnreachableAfterMS = ms(m.unreachableAfter)
 	x.NeverReplied = m.currentInstance().link.neverReplied()
-	for _, some := range [][]status.Reason{e.connections(x.ConnectionErrors), e.config(), e.ping(), e.health(), e.replicationLinks(), problemReasons(x.ServerProblems), e.startFailures(), e.sync(x.Sync), e.cluster(), e.agreement(), e.usable(), e.ballot(), e.start(), e.attempt(), e.replicas(), e.failback(), e.save()} {
-		x.Reasons = append(x.Reasons, some...)
-	}
+	undiscovered := status.Undiscovered(m.link.neverReplied(), len(m.replicas), len(m.peers))
+	x.Reasons = slices.Concat(
+		diagnose.ExplainConnections(x.ConnectionErrors, undiscovered), e.config(), e.ping(),
+		diagnose.ExplainHealth(m.impairment(), m.sdown, c.tlsFailures(m)),
+		e.replicationLinks(), problemReasons(x.ServerProblems), e.startFailures(), e.sync(x.Sync), e.cluster(),
+		e.agreement(), e.ballot(), e.start(), e.attempt(), e.replicas(), e.failback(),
+		diagnose.ExplainDisk(c.disk.Blocking && !c.disk.Failing, c.diskProblem(), c.slowDisk),
+	)
 	return x, true
 }
 
@@ -88,14 +93,6 @@ func facts(pairs ...any) map[string]any {
 	return data
 }
 
-// bearing is Good or Bad.
-func bearing(good bool) status.Bearing {
-	if good {
-		return status.Good
-	}
-	return status.Bad
-}
-
 // ago is how long before now t was.
 func (e explainer) ago(t time.Duration) string {
 	if t == never {
@@ -121,63 +118,48 @@ func (e explainer) config() []status.Reason {
 // ping tells why we see the master down or not.
 func (e explainer) ping() []status.Reason {
 	c, m, l := e.c, e.m, e.m.link
-	r := status.Reason{Code: "ping", OK: bearing(!m.sdown), Rule: "B-311",
-		Data: facts("silent_ms", l.silence(c), "down_after_ms", m.downAfter, "connection", l.cmd.state.String())}
-	r.Text = fmt.Sprintf("up: last valid PING reply %s, down-after is %s", e.ago(l.wellAt), status.Lasting(m.downAfter))
-	switch {
-	case l.neverReplied():
-		r.OK = status.Bad
-		r.Text = "not SDOWN yet: no valid PING reply since monitoring began, down-after is " + status.Lasting(m.downAfter)
-	case c.connectionError(&m.instance) != nil:
-		r.OK = status.Bad
-		r.Text = fmt.Sprintf("not SDOWN yet: last valid PING reply %s, down-after is %s", e.ago(l.wellAt), status.Lasting(m.downAfter))
+	p := diagnose.PingState{
+		Silence: l.silence(c), DownAfter: m.downAfter, Connection: l.cmd.state.String(), LastReplyAgo: e.ago(l.wellAt),
+		NeverReplied: l.neverReplied(), HasConnectionError: c.connectionError(&m.instance) != nil, IsLoading: m.loading(),
+		ReplicaFor: c.now.Mono - m.roleSince, ReplicaLimit: m.downAfter + 2*c.params.InfoPeriod,
 	}
-	if m.loading() {
-		r.Text += "; LOADING is a valid reply, so it causes no failover"
-	}
+	// The time limit for role:slave is irrelevant if another rule makes the master SDOWN immediately.
+	p.IsReplica = m.role == replication.Replica && m.syncDownTime() == farAway && !m.copies.unfit && !m.seed.isReplaced
 	if m.sdown {
-		r.Text = fmt.Sprintf("SDOWN for %s: %s, connection is %s", status.Lasting(c.now.Mono-m.sdownSince), c.downCause(m), l.cmd.state)
+		p.IsDown, p.DownFor, p.DownCause = true, c.now.Mono-m.sdownSince, c.downCause(m)
 	}
 	if c.lateTick > l.lastOK {
-		r.Sub = append(r.Sub, status.Reason{Code: "own_stall", OK: status.Neutral, Text: "this Sentinel stalled " + e.ago(c.lateTick) + " and restarted its PING timers", Rule: "R-18"})
-	}
-	if m.role == replication.Replica && m.syncDownTime() == farAway && !m.copies.unfit && !m.seed.isReplaced {
-		r.Sub = append(r.Sub, status.Reason{Code: "reports_slave", OK: status.Bad, Rule: "B-311", Text: fmt.Sprintf("it has reported role:slave for %s; after %s that counts as down",
-			status.Lasting(c.now.Mono-m.roleSince), status.Lasting(m.downAfter+2*c.params.InfoPeriod))})
+		p.StalledAgo = e.ago(c.lateTick)
 	}
 	if m.rebooted {
-		r.Sub = append(r.Sub, status.Reason{Code: "rebooted", OK: status.Bad, Text: "it restarted " + e.ago(m.rebootedAt) + " and has not replied to PING since", Rule: "B-313"})
+		p.RebootedAgo = e.ago(m.rebootedAt)
 	}
-	return []status.Reason{r}
+	return []status.Reason{p.Reason()}
 }
 
 // agreement tells who counts for ODOWN.
 func (e explainer) agreement() []status.Reason {
 	c, m := e.c, e.m
-	agree := c.agreeing(m)
-	r := status.Reason{Code: "agreement", OK: bearing(!m.odown), Rule: "B-323", Data: facts("agree", agree, "voters", m.voters(), "quorum", m.options.Quorum),
-		Text: fmt.Sprintf("reported down by %d of %s, quorum is %d", agree, plural.Count(m.voters(), "Sentinel"), m.options.Quorum)}
-	if m.odown {
-		r.Text += ": ODOWN for " + status.Lasting(c.now.Mono-m.odownSince)
+	a := diagnose.Agreement{
+		Electorate: c.electorate(m), Agreeing: c.agreeing(m), Peers: e.peerStates(),
+		IsSDown: m.sdown, IsODown: m.odown, ODownFor: c.now.Mono - m.odownSince,
 	}
-	for _, p := range m.peers {
-		says := "reports it up"
-		switch {
-		case p.saysDown(c):
-			says = "reports it down"
-		case !m.sdown:
-			continue // this Sentinel asks only during SDOWN, so an expired report describes an earlier outage
-		case p.opinionDown:
-			says = "reported it down, but the report has expired"
-		case !p.answered:
-			says = "has not replied since SDOWN"
+	return []status.Reason{a.Reason(), diagnose.ExplainUsable(a.Electorate, a.Peers)}
+}
+
+func (e explainer) peerStates() (states []diagnose.PeerState) {
+	for _, p := range e.m.peers {
+		s := diagnose.PeerState{
+			Name: e.peer(p), HasNoVote: p.mute(), IsConnected: p.connected(), IsDown: p.sdown, DownFor: e.c.now.Mono - p.sdownSince,
+			ReportsDown: p.saysDown(e.c), ReportedDown: p.opinionDown, HasRepliedSinceSDown: p.answered,
+			Vote: p.voteReply.kind.String(), HasGranted: p.voteReply.kind == quorum.VoteGranted,
 		}
 		if p.hasAnswered {
-			says += ", last reply: " + e.ago(p.answeredAt)
+			s.LastReplyAgo = e.ago(p.answeredAt)
 		}
-		r.Sub = append(r.Sub, status.Reason{Code: "opinion", OK: status.Neutral, Text: e.peer(p) + " " + says})
+		states = append(states, s)
 	}
-	return []status.Reason{r}
+	return states
 }
 
 // peer names a peer.
@@ -187,29 +169,6 @@ func (e explainer) peer(p *peer) string {
 		kind = ", Redis or Valkey Sentinel"
 	}
 	return e.c.replicaName(p.addr) + " (" + shortID(p.runID) + kind + ")"
-}
-
-// usable tells who could agree on a failover.
-func (e explainer) usable() []status.Reason {
-	c, m := e.c, e.m
-	usable, need := c.usable(m), quorum.Need(m.voters(), m.options.Quorum)
-	r := status.Reason{Code: "usable", OK: bearing(usable >= need), Rule: "E-16", Data: facts("usable", usable, "known", m.voters(), "needed", need),
-		Text: fmt.Sprintf("%d of %s usable, %d needed", usable, plural.Count(m.voters(), "Sentinel"), need)}
-	for _, p := range m.peers {
-		why := ""
-		switch {
-		case p.mute():
-			why = "has no vote: another process replies at its address"
-		case p.sdown:
-			why = "has been down for " + status.Lasting(c.now.Mono-p.sdownSince)
-		case !p.connected():
-			why = "is not connected"
-		}
-		if why != "" {
-			r.Sub = append(r.Sub, status.Reason{Code: "peer_down", OK: status.Bad, Text: e.peer(p) + " " + why})
-		}
-	}
-	return []status.Reason{r}
 }
 
 // ballot tells for whom we voted and what that forbids.
@@ -223,26 +182,20 @@ func (e explainer) ballot() []status.Reason {
 	if b.Epoch == 0 || b.Vote == "" && !b.Unfinished(m.configEpoch) {
 		return nil
 	}
-	r := status.Reason{Code: "vote", OK: status.Neutral, Rule: "E-20", Data: facts("epoch", uint64(b.Epoch), "for", string(b.Vote)),
-		Text: fmt.Sprintf("this Sentinel last voted in epoch %d, for %s", b.Epoch, c.candidateName(m, b.Vote))}
+	v := diagnose.Vote{Epoch: b.Epoch, For: b.Vote, Name: c.candidateName(m, b.Vote)}
 	if b.Unfinished(m.configEpoch) && b.Vote != c.self() {
-		left := b.LockEnd(c.standing(m)) - c.now.Mono
-		text := "the vote lock has expired"
-		if left > 0 {
-			text = "the vote lock expires in " + status.Lasting(left)
-		}
-		r.Sub = append(r.Sub, status.Reason{Code: "bind", OK: bearing(left <= 0), Text: text, Rule: "E-11"})
+		v.HasLock, v.LockLeft = true, b.LockEnd(c.standing(m))-c.now.Mono
 	}
-	return []status.Reason{r}
+	return []status.Reason{v.Reason()}
 }
 
 // replicas tells which replica would be promoted, and why no other.
 func (e explainer) replicas() []status.Reason {
 	standings, d := e.c.standings(e.m), e.c.decision(e.m)
-	r := status.Reason{Code: "replicas", OK: bearing(d.chosen() != nil), Rule: "B-711",
+	r := status.Reason{Code: "replicas", OK: status.Bad, Rule: "B-711",
 		Text: fmt.Sprintf("no replica can be promoted (%d known)", len(standings))}
-	if r.OK == status.Good {
-		r.Text = "a replica can be promoted"
+	if d.chosen() != nil {
+		r.OK, r.Text = status.Good, "a replica can be promoted"
 	}
 	if d.chosen() == &e.m.instance {
 		r.Text = "the master itself has the best copy and can be restored"
@@ -270,19 +223,6 @@ func (e explainer) replicas() []status.Reason {
 		r.Sub = append(r.Sub, status.Reason{Code: "replica", OK: status.Neutral, Text: text, Data: data})
 	}
 	return []status.Reason{r}
-}
-
-// save tells how the file fares.
-func (e explainer) save() []status.Reason {
-	switch c := e.c; {
-	case c.disk.Blocking && !c.disk.Failing:
-		return []status.Reason{{Code: "save", OK: status.Bad, Text: "a configuration file write has stalled", Rule: "R-8"}}
-	case c.diskProblem() != "":
-		return []status.Reason{{Code: "save", OK: status.Bad, Text: "the configuration file cannot be written: " + c.diskProblem(), Rule: "R-8"}}
-	case c.slowDisk:
-		return []status.Reason{{Code: "save", OK: status.Neutral, Text: "the last configuration file write was slow, so other Sentinels start an election first", Rule: "E-14"}}
-	}
-	return nil
 }
 
 // shortID is the head of a run id, enough to know it by.

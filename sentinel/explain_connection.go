@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"gosentinel/sentinel/internal/connerr"
+	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
 )
@@ -72,30 +73,12 @@ func (c *Core) withRootCause(m *master, sentence string) string {
 	return cause + "; " + sentence
 }
 
-// connections gives a reason for each connection error, with its consequences and its fix.
-func (e explainer) connections(all []status.ConnectionError) (reasons []status.Reason) {
-	for k := range all {
-		x := &all[k]
-		r := status.Reason{Code: "connection", OK: status.Bad, Text: x.Summary(), Rule: "O-31a", Data: facts("address", x.Address, "fault", string(x.Fault))}
-		if x.Role == "master" {
-			for _, effect := range status.Undiscovered(e.m.link.neverReplied(), len(e.m.replicas), len(e.m.peers)) {
-				r.Sub = append(r.Sub, status.Reason{Code: "consequence", OK: status.Bad, Text: "as a result, " + effect})
-			}
-		}
-		r.Sub = append(r.Sub, status.Reason{Code: "advice", OK: status.Neutral, Text: x.Advice})
-		reasons = append(reasons, r)
-	}
-	return reasons
-}
-
 // replicationLinks gives a reason for each replica that responds but does not replicate from a working master.
 func (e explainer) replicationLinks() (reasons []status.Reason) {
 	for _, r := range e.m.replicas {
-		if !e.c.hasBrokenLink(r) {
-			continue
+		if e.c.hasBrokenLink(r) {
+			reasons = append(reasons, diagnose.ExplainBrokenLink(r.name))
 		}
-		text := "replica " + r.name + " is not replicating: its link to the master was down in its last INFO reply"
-		reasons = append(reasons, status.Reason{Code: "replica_link", OK: status.Bad, Text: text, Rule: "O-31a", Data: facts("address", r.name)})
 	}
 	return reasons
 }

@@ -1,136 +1,52 @@
 package sentinel
 
 import (
-	"fmt"
-	"strings"
-
-	"gosentinel/internal/base/plural"
 	"gosentinel/internal/rules/bestcopy"
-	"gosentinel/quorum"
 	"gosentinel/replication"
-	"gosentinel/sentinel/internal/refusal"
+	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/status"
 )
 
 // start tells what holds an attempt of ours back, and when it begins.
-func (e explainer) start() (all []status.Reason) {
+func (e explainer) start() []status.Reason {
 	c, m := e.c, e.m
-	el := &m.election
-	if m.failover.state != stateNone || !m.odown && m.disputed == never {
+	needsElection := m.odown || m.disputed != never
+	if m.failover.state != stateNone || !needsElection {
 		return nil
 	}
-	if c.tilt {
-		return []status.Reason{{Code: "tilt", OK: status.Bad, Text: "no election starts during TILT", Rule: "B-803"}}
-	}
 	schedule := c.schedule(m)
-	r := status.Reason{Code: "place", OK: status.Neutral, Rule: "E-12", Data: facts("rank", c.rank(m), "penalty", schedule.Penalty, "slot_ms", c.slot(m)),
-		Text: fmt.Sprintf("this Sentinel starts an election %s: %s, %s (slow disk or no eligible replica), %s delay per rank",
-			c.electionStart(m), plural.Count(c.rank(m), "higher-ranked peer"), plural.Count(schedule.Penalty, "penalty rank"), status.Lasting(c.slot(m)))}
-	r.Sub = e.holds(schedule)
-	if len(el.failed) > 0 {
-		var who []string
-		for _, id := range sortedKeys(el.failed) {
-			who = append(who, c.candidateName(m, id))
-		}
-		r.Sub = append(r.Sub, status.Reason{Code: "failed", OK: status.Bad, Text: "failed attempts in this outage, by candidate: " + strings.Join(who, ", "), Rule: "E-58"})
+	p := diagnose.PendingElection{
+		IsTilted: c.tilt, Start: c.electionStart(m), Rank: c.rank(m), Penalty: schedule.Penalty, Slot: c.slot(m),
+		Policy: c.heldBy(m), IsDiskFailing: c.disk.Failing, VotedFor: c.candidateName(m, m.ballot.Vote),
+		DiscoveryDetail: c.stillOpen(m), Attempts: m.election.attempts, Lost: m.election.lost, Queued: len(c.admission.queue),
 	}
-	return []status.Reason{r}
-}
-
-// holds describes the holds of a schedule that have not ended.
-func (e explainer) holds(schedule quorum.Schedule) (all []status.Reason) {
 	for _, hold := range schedule.Holds {
-		left := hold.Until - e.c.now.Mono
-		if left <= 0 {
-			continue
+		if left := hold.Until - c.now.Mono; left > 0 {
+			p.Holds = append(p.Holds, diagnose.ActiveHold{Name: hold.Name, Left: left, IsIndefinite: hold.Until >= farAway})
 		}
-		why, rule := e.describeHold(hold.Name)
-		r := status.Reason{Code: string(hold.Name), OK: status.Bad, Text: "blocked: " + why, Rule: rule}
-		if hold.Until < farAway {
-			r.Text, r.Data = "blocked for "+status.Lasting(left)+": "+why, facts("left_ms", left)
-		}
-		all = append(all, r)
 	}
-	return all
-}
-
-func (e explainer) describeHold(name quorum.HoldName) (why, rule string) {
-	m, c := e.m, e.c
-	switch name {
-	case quorum.HoldDisk:
-		return "a write to disk has stalled", "E-14"
-	case quorum.HoldEpochs:
-		return "the current epoch is at its maximum", "E-15"
-	case quorum.HoldPolicy:
-		return refusal.Text(c.heldBy(m)), "G-81"
-	case quorum.HoldBestCopy:
-		return "another server may have a better copy", "D-8"
-	case quorum.HoldMembers:
-		return "no member of the synchronous group can be promoted", "SY-5"
-	case quorum.HoldLock:
-		if c.disk.Failing {
-			return "the state cannot be saved", "R-8"
-		}
-		return "this Sentinel voted for " + c.candidateName(m, m.ballot.Vote), "E-11"
-	case quorum.HoldNoReplica:
-		return "no replica can be promoted, and another Sentinel has just tried", "E-58"
-	case quorum.HoldRedisSentinel:
-		return "no replica can be promoted, so a Redis Sentinel tries first", "E-58"
-	case quorum.HoldGap:
-		return "minimum interval between attempts", "E-16"
-	case quorum.HoldMinority:
-		return "too few Sentinels are up to win an election", "E-16"
-	case quorum.HoldSuspended:
-		return "the configuration file could not be written at startup", "E-45"
-	case quorum.HoldPause:
-		return fmt.Sprintf("backoff after %s, %d lost in a row", plural.Count(m.election.attempts, "attempt"), m.election.lost), "E-37"
-	case quorum.HoldDiscovery:
-		return "peer discovery is in progress" + c.stillOpen(m), "E-18"
-	case quorum.HoldLeases:
-		return "proxies hold leases on the master", "P-23"
-	case quorum.HoldWithheld:
-		return "a peer is waiting for this Sentinel's vote", "E-10"
-	case quorum.HoldPeerRequest:
-		return "a vote request of a higher-ranked peer may be waiting for this Sentinel's disk", "E-10"
-	case quorum.HoldPeersBusy:
-		return fmt.Sprintf("this election is queued until the peers have replied to earlier ones (%d queued)", len(c.admission.queue)), "E-19"
+	for _, id := range sortedKeys(m.election.failed) {
+		p.Failed = append(p.Failed, c.candidateName(m, id))
 	}
-	return string(name), "E-10"
+	return []status.Reason{p.Reason()}
 }
 
 // attempt tells how our own attempt stands.
 func (e explainer) attempt() []status.Reason {
-	m, c := e.m, e.c
-	f := &m.failover
+	c, m, f := e.c, e.m, &e.m.failover
 	if f.state == stateNone {
 		return nil
 	}
-	kind := f.kind.String()
-	if m.changesMembers() {
-		kind = "change of members"
-	}
-	if f.forced {
-		kind += ", forced"
-	}
-	voters := max(f.voters, m.voters())
-	need := quorum.Need(voters, m.options.Quorum)
-	r := status.Reason{Code: "attempt", OK: status.Neutral, Rule: "E-30", Data: facts("epoch", uint64(f.epoch), "state", f.state.String(), "votes", m.votes(), "needed", need),
-		Text: fmt.Sprintf("this Sentinel's failover (%s) in epoch %d started %s and has been in state %s for %s: %d of %s, %d needed",
-			kind, f.epoch, e.ago(f.startedAt), f.state, status.Lasting(c.now.Mono-f.stateSince), m.votes(), plural.Count(voters, "vote"), need)}
-	if !c.ownVoteCounts(m) {
-		r.Sub = append(r.Sub, status.Reason{Code: "own_vote", OK: status.Bad, Text: "this Sentinel's own vote does not count yet: it is being written to disk, or proxies hold leases", Rule: "E-31"})
-	}
-	for _, p := range m.peers {
-		r.Sub = append(r.Sub, status.Reason{Code: "voter", OK: bearing(p.voteReply.kind == quorum.VoteGranted), Text: e.peer(p) + ": " + p.voteReply.kind.String()})
+	a := diagnose.RunningAttempt{
+		Kind: f.kind.String(), ChangesMembers: m.changesMembers(), IsForced: f.forced, IsShard: m.shard != nil,
+		Epoch: f.epoch, StartedAgo: e.ago(f.startedAt), State: f.state.String(), InStateFor: c.now.Mono - f.stateSince,
+		Votes: m.votes(), Voters: max(f.voters, m.voters()), Quorum: m.options.Quorum,
+		OwnVoteCounts: c.ownVoteCounts(m), Peers: e.peerStates(),
 	}
 	if f.sentOne {
-		what, rule := "SLAVEOF NO ONE", "E-52"
-		if m.shard != nil {
-			what, rule = "CLUSTER FAILOVER", "CL-35" // the log has its last word
-		}
-		r.Sub = append(r.Sub, status.Reason{Code: "order", OK: status.Neutral, Text: what + " was sent " + e.ago(f.sentAt), Rule: rule})
+		a.PromotionSentAgo = e.ago(f.sentAt)
 	}
-	return []status.Reason{r}
+	return []status.Reason{a.Reason()}
 }
 
 // standings are how m's replicas do in the choice of a new master: the best first

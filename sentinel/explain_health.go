@@ -58,33 +58,14 @@ func (i *instance) tlsFailure() string {
 	return ""
 }
 
-// eachTLSFailure calls found for each server and peer of m that TLS keeps unreachable.
-func (m *master) eachTLSFailure(found func(i *instance, cause string)) {
-	check := func(i *instance) {
-		if cause := i.tlsFailure(); cause != "" {
-			found(i, cause)
-		}
-	}
-	check(&m.instance)
-	for _, r := range m.replicas {
-		check(&r.instance)
-	}
-	for _, p := range m.peers {
-		check(&p.instance)
-	}
-}
-
 // tlsFailures lists the servers and peers of m that TLS keeps unreachable.
 func (c *Core) tlsFailures(m *master) (failures []diagnose.TLSFailure) {
-	m.eachTLSFailure(func(i *instance, cause string) {
-		failures = append(failures, diagnose.TLSFailure{Address: c.replicaName(i.addr), Cause: cause, IsMaster: i == m.currentInstance()})
+	m.eachInstance(func(i *instance) {
+		if cause := i.tlsFailure(); cause != "" {
+			failures = append(failures, diagnose.TLSFailure{Address: c.replicaName(i.addr), Cause: cause, IsMaster: i == m.currentInstance()})
+		}
 	})
 	return failures
-}
-
-// health gives the problems that PING replies do not show.
-func (e explainer) health() []status.Reason {
-	return diagnose.ExplainHealth(e.m.impairment(), e.m.sdown, e.c.tlsFailures(e.m))
 }
 
 // downCause says why m is SDOWN.
