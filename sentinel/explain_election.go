@@ -69,13 +69,13 @@ func (c *Core) standings(m *master) []status.Standing {
 
 func (d *decision) standingOf(k int) status.Standing {
 	r, best := d.m.replicas[k], d.replica()
-	cand, why := d.replicas()[k].Candidate, d.replicas()[k].Rejection
+	candidate, why := d.replicas()[k].Candidate, d.replicas()[k].Rejection
 	s := status.Standing{
-		Replica: r.name, RunID: r.runID, Priority: cand.Priority, Offset: cand.Offset,
-		LinkDownMS: ms(max(0, cand.LinkDown)), PingAgeMS: ms(cand.SinceOK), Foreign: cand.Foreign,
+		Replica: r.name, RunID: r.runID, Priority: candidate.Priority, Offset: candidate.Offset,
+		LinkDownMS: ms(max(0, candidate.LinkDown)), PingAgeMS: ms(candidate.SinceOK), Foreign: candidate.Foreign,
 	}
 	if r.infoAt != never {
-		age := ms(cand.InfoAge)
+		age := ms(candidate.InfoAge)
 		s.InfoAgeMS = &age
 	}
 	switch {

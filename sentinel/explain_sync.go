@@ -29,7 +29,13 @@ func (c *Core) isSyncImpaired(m *master) bool {
 // changesMembers reports whether this Sentinel's attempt is only meant to give m another record.
 func (m *master) changesMembers() bool {
 	f := &m.failover
-	return m.wantsSync() && f.state != stateNone && f.kind == ofDispute && m.disputed == never && !m.sdown && f.promoted == nil && !f.sentOne
+	if !m.wantsSync() || f.state == stateNone {
+		return false
+	}
+	// A change of members uses the election kind of a dispute, although there is no dispute.
+	keepsMaster := f.kind == ofDispute && m.disputed == never && !m.sdown
+	// Such an election promotes a member if it finds the master demoted.
+	return keepsMaster && f.promoted == nil && !f.sentOne
 }
 
 // sync gives the state of the mode, each member, and the peers that do not support it.
@@ -70,7 +76,8 @@ func (c *Core) findSync(m *master, found *diagnose.List) {
 	}
 	for _, p := range m.peers {
 		if k := p.sync.setting.Replicas; p.sync.heard && p.counts() && !p.sdown && k != s.Setting {
-			g.Differing, g.Advice = append(g.Differing, diagnose.PeerSyncSetting{Subject: c.subject(&p.instance), Replicas: k}), c.advised(m)
+			g.Differing = append(g.Differing, diagnose.PeerSyncSetting{Subject: c.subject(&p.instance), Replicas: k})
+			g.Advice = c.advised(m)
 		}
 	}
 	// The complaint is logged again every problems.RepeatAfter for as long as the proxy requests leases.

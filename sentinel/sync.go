@@ -86,7 +86,12 @@ func (m *master) replacedInRecord() bool {
 func (c *Core) stepSync(m *master) {
 	s := &m.sync
 	c.reviewForgotten(m)
-	if s.next = farAway; m.shard != nil || !m.wantsSync() && !s.logged.IsOn && !m.peerWantsSync() {
+	s.next = farAway
+	if m.shard != nil {
+		return // cluster shards do not support the mode
+	}
+	// Without a setting of its own, this Sentinel may still have to log the end of the mode or follow a peer's setting.
+	if !m.wantsSync() && !s.logged.IsOn && !m.peerWantsSync() {
 		return
 	}
 	if target := c.syncTarget(m); target != s.target {
@@ -132,8 +137,9 @@ func (c *Core) adoptRecord(m *master, record syncrep.Record) {
 	}
 	c.acceptJoined(m, &record)
 	s.attendance.Adopt(&s.record, &record, c.now.Mono)
-	s.record, s.recordAt, s.changeNeeded, m.options.SyncRecord = record, c.now.Mono, false, record.String()
-	s.emptiedRunID = ""
+	s.record, s.recordAt = record, c.now.Mono
+	s.changeNeeded, s.emptiedRunID = false, ""
+	m.options.SyncRecord = record.String()
 	m.failover.sync.reset() // its offsets belong to the previous record
 	c.adoptEpoch(quorum.Epoch(record.Epoch), m)
 	c.changeMaster(m)
@@ -152,7 +158,10 @@ func (c *Core) learnMembers(m *master) {
 		addr := m.sync.addrOf(member)
 		known := addr.Same(m.addr) || member.RunID == m.runID || m.findReplica(addr) != nil ||
 			slices.ContainsFunc(m.replicas, func(r *replica) bool { return r.runID == member.RunID })
-		if known || m.isForgotten(addr) && !m.sdown || member == m.sync.record.Members[0] {
+		isRecordedMaster := member == m.sync.record.Members[0]
+		// A forgotten member counts for a failover, so it is polled again while the master is down.
+		staysForgotten := m.isForgotten(addr) && !m.sdown
+		if known || isRecordedMaster || staysForgotten {
 			continue
 		}
 		host := member.Addr.Host
@@ -167,10 +176,13 @@ func (c *Core) learnMembers(m *master) {
 // current connection to a request sent at or after since.
 func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 	describe := func(i *instance) syncrep.Server {
-		s := syncrep.Server{Addr: m.sync.recordedAddr(i.addr), Version: i.process.version, Discarded: i.info.Discarded() || i.info.Empty && i.role == replication.Master && i.info.RunID == m.sync.emptiedRunID}
+		wasPromotedEmpty := i.info.Empty && i.role == replication.Master && i.info.RunID == m.sync.emptiedRunID
+		s := syncrep.Server{Addr: m.sync.recordedAddr(i.addr), Version: i.process.version, Discarded: i.info.Discarded() || wasPromotedEmpty}
 		// A master counts as down when it has merely restarted, so its silence is checked directly.
 		responds := i.link.silence(c) <= m.downAfter || i.infoAt+m.downAfter >= c.now.Mono
-		if i.reportedOnThisConnection() && i.infoSentAt >= since && !i.infoError && responds && i.info.RunID != "" {
+		isCurrent := i.reportedOnThisConnection() && i.infoSentAt >= since
+		isValid := !i.infoError && i.info.RunID != ""
+		if responds && isCurrent && isValid {
 			s.Info, s.Durable = &i.info, i.info.RunID == m.sync.durableRunID
 		}
 		if s.Info != nil && m.sdown {
@@ -191,8 +203,8 @@ func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 		s.Rejecting, s.StoppedGroup = r.isRejecting(), r.process.doubt.rejections.StoppedGroup
 		s.FlushesEarly = r.process.fitness.earlyFlush != ""
 		s.Stalled = slices.ContainsFunc(stalled, s.Addr.Same)
-		s.Excluded = c.candidacy(r) == notPreferred || c.leavesAlone(r) || r.isNode()
-		s.Excluded = s.Excluded || r.process.fitness.killDenied
+		// A member must be promotable and reconfigurable, and each role change runs CLIENT KILL.
+		s.Excluded = c.candidacy(r) == notPreferred || c.leavesAlone(r) || r.isNode() || r.process.fitness.killDenied
 		servers = append(servers, s)
 	}
 	return servers
@@ -333,17 +345,28 @@ func (m *master) syncDownTime() time.Duration {
 	s, in := &m.sync, &m.info
 	switch {
 	case m.infoAt == never || in.RunID == "":
-	case m.failover.state == stateReconfSlaves && !m.sdown: // the record already names the promoted server
-	case m.sdown && m.synchronous() && !m.reportedOnThisConnection() && !m.keptByNewRecord(): // a reply to PING may come from a new process
-		return never
-	case m.synchronous() && m.hasCurrentRecord() && m.infoSentAt >= s.recordAt && in.RunID != s.record.Members[0].RunID:
-		return m.infoAt
-	case m.sdown && m.synchronous() && s.record.Epoch >= uint64(m.configEpoch) && in.RunID != s.record.Members[0].RunID && !s.addrOf(s.record.Members[0]).Same(m.addr):
-		return m.infoAt // the record of its replacement arrives before the switch, and that is no recovery
-	case m.replacedInRecord() && m.infoSentAt >= s.recordAt && !s.record.HasProcess(in.RunID):
-		return m.infoAt // it has restarted after a promotion that was never announced
+		return farAway
+	case m.failover.state == stateReconfSlaves && !m.sdown:
+		return farAway // the record already names the promoted server, so the run IDs are expected to differ
 	case !m.synchronous() && m.awaitsRole(in):
-		return m.infoAt
+		return m.infoAt // it has restarted as a replica, and only a failover makes it a master again
+	case !m.synchronous():
+		return farAway
+	case m.sdown && !m.reportedOnThisConnection() && !m.keptByNewRecord():
+		return never // a reply to PING may come from a new process, so SDOWN lasts until INFO shows the run ID
+	case in.RunID == s.record.Members[0].RunID:
+		return farAway
+	}
+
+	// The server is not the record's master process. INFO that predates the record does not prove that.
+	isInfoCurrent := m.infoSentAt >= s.recordAt
+	switch {
+	case m.hasCurrentRecord() && isInfoCurrent:
+		return m.infoAt // it has restarted
+	case m.sdown && s.record.Epoch >= uint64(m.configEpoch) && !s.addrOf(s.record.Members[0]).Same(m.addr):
+		return m.infoAt // the record of its replacement has arrived before the switch, which must not end SDOWN
+	case m.replacedInRecord() && isInfoCurrent && !s.record.HasProcess(in.RunID):
+		return m.infoAt // it has restarted after a promotion that was never announced
 	}
 	return farAway
 }
@@ -380,11 +403,16 @@ func (c *Core) ensureSafeToRepoint(m *master, r *replica) bool {
 	if !m.synchronous() {
 		return true
 	}
-	if m.failover.state == stateReconfSlaves {
-		return r.reportedOnThisConnection() && c.ensureRecordConfirmed(m, r.link.cmd.triedAt)
+	if !r.reportedOnThisConnection() {
+		return false // its role may have changed since its last INFO
 	}
+	if m.failover.state == stateReconfSlaves {
+		return c.ensureRecordConfirmed(m, r.link.cmd.triedAt)
+	}
+	// Outside its own failover, this Sentinel must also rule out that the master has restarted, and that
+	// r's last change of role was a promotion by another leader.
 	intact := m.reportedOnThisConnection() && m.sync.record.Intact(&syncrep.Server{Info: &m.info})
-	return intact && r.reportedOnThisConnection() && c.ensureRecordConfirmed(m, max(r.roleSince, r.confSince, r.link.cmd.triedAt))
+	return intact && c.ensureRecordConfirmed(m, max(r.roleSince, r.confSince, r.link.cmd.triedAt))
 }
 
 // joinsImmediately reports whether r was started as a replica of no server and waits to be pointed to m.
@@ -413,11 +441,12 @@ func (c *Core) checkSyncSetting(m *master, k int) error {
 // applySyncSetting follows a SENTINEL SET of sync-replicas, or undoes it and returns the error.
 func (c *Core) applySyncSetting(m *master, before int) string {
 	k := m.options.SyncReplicas
-	if err := c.checkSyncSetting(m, k); k > max(before, m.sync.record.Replicas) && err != nil {
+	inForce := max(before, m.sync.record.Replicas)
+	if err := c.checkSyncSetting(m, k); k > inForce && err != nil {
 		m.options.SyncReplicas = before
 		return err.Error()
 	}
-	m.sync.lowered = k < max(before, m.sync.record.Replicas)
+	m.sync.lowered = k < inForce
 	c.syncChanged(m)
 	return ""
 }

@@ -56,8 +56,8 @@ func (m *master) eachServer(visit func(*instance)) {
 
 // testServer sends the tests, and with barrier also the commands that a proxy needs.
 func (c *Core) testServer(i *instance, barrier bool) {
-	foreign := i.isNode() || i.replica != nil && c.leavesAlone(i.replica)
-	if !i.reportedOnThisConnection() || i.link.full() || foreign {
+	isUnmanaged := i.isNode() || i.replica != nil && c.leavesAlone(i.replica)
+	if !i.reportedOnThisConnection() || i.link.full() || isUnmanaged {
 		return
 	}
 	m, f, cn := i.of, &i.process.fitness, &i.link.cmd

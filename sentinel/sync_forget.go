@@ -46,12 +46,14 @@ func (m *master) isForgotten(addr replication.Addr) bool {
 // others once no failover needs them.
 func (c *Core) reviewForgotten(m *master) {
 	m.sync.forgotten = slices.DeleteFunc(m.sync.forgotten, func(addr replication.Addr) bool {
-		switch r, member := m.findReplica(addr), m.sync.record.MemberAt(addr); {
-		case member == 0: // another Sentinel has seen it return and promoted it
+		switch r, index := m.findReplica(addr), m.sync.record.MemberAt(addr); {
+		case index == 0: // another Sentinel has seen it return and promoted it
 			return true
 		case r == nil:
-			return member < 0
-		case r.reportedOnThisConnection() && r.role == replication.Replica && (c.isMember(r) || startedAsReplica(&r.info)):
+			return index < 0 // the removal is complete once the record omits it
+		case !r.reportedOnThisConnection() || r.role != replication.Replica:
+			return false
+		case c.isMember(r) || startedAsReplica(&r.info): // it has the group's history, or waits for a master
 			c.logLine(event.LevelWarning, "Replica "+r.name+" of '"+m.name+"' returned before it left the synchronous group, so SENTINEL FORGET is cancelled")
 			c.askAnew(&r.instance)
 			return true

@@ -95,7 +95,8 @@ func (c *Core) enforcesSync(m *master) bool {
 func (c *Core) hearNotice(p *peer, n *syncrep.Notice) {
 	m := p.of
 	p.sync.heard, p.sync.setting = true, n.Setting
-	if epoch := quorum.Epoch(n.Record.Epoch); n.Record.Epoch > m.sync.record.Epoch && !quorum.Absurd(c.epoch, epoch) {
+	isNewer := n.Record.Epoch > m.sync.record.Epoch
+	if isNewer && !quorum.Absurd(c.epoch, quorum.Epoch(n.Record.Epoch)) {
 		record := n.Record
 		record.Members = slices.Clone(record.Members) // a recording cannot hold slices that share memory
 		c.adoptRecord(m, record)
@@ -110,8 +111,12 @@ func (c *Core) hearNotice(p *peer, n *syncrep.Notice) {
 func (c *Core) sendNotices(m *master) {
 	for _, p := range m.peers {
 		s, cn := &p.sync, &p.link.cmd
-		if !p.connected() || p.mute() || p.link.full() || s.sentOn == cn.id || !s.urgent && !m.wantsSync() {
+		canSend := p.connected() && !p.mute() && !p.link.full()
+		if !canSend || s.sentOn == cn.id { // at most one notice is in flight
 			continue
+		}
+		if !s.urgent && !m.wantsSync() {
+			continue // while the mode is off, only changes are sent
 		}
 		if due := s.sentAt + noticePeriod; !s.urgent && s.sentAt != 0 && c.now.Mono < due {
 			m.sync.next = min(m.sync.next, due)
@@ -179,8 +184,8 @@ func (c *Core) syncTarget(m *master) int {
 // lacksSync reports whether p is known to run a program without synchronous mode.
 func (p *peer) lacksSync() bool {
 	l := p.link
-	foreign := l.kindOn == l.cmd.id && l.kindError == "" && !l.isGosentinel
-	return foreign || p.sync.refusedOn == l.cmd.id && strings.HasPrefix(strings.ToLower(p.sync.refusal), "err unknown")
+	isOtherProgram := l.kindOn == l.cmd.id && l.kindError == "" && !l.isGosentinel
+	return isOtherProgram || p.sync.refusedOn == l.cmd.id && strings.HasPrefix(strings.ToLower(p.sync.refusal), "err unknown")
 }
 
 // unsupportedSyncPeer returns a running peer that could promote or repoint a server without

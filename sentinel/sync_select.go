@@ -58,13 +58,16 @@ func (c *Core) selectSynchronously(m *master) {
 	late := c.now.Mono >= c.selectEnd(m)
 	// This leader was not elected to replace the master, and its own path can fail within the selection.
 	lacksQuorum := f.kind == ofDispute && m.isUnreachableOnlyHere()
-	unasked := !f.kind.isManual() && (!m.sdown || lacksQuorum) && !f.sentOne
+	prefersMaster := !f.kind.isManual() && (!m.sdown || lacksQuorum) && !f.sentOne
 	switch {
 	case f.sync.restoring:
 		c.finishRestore(m)
-	case unasked && m.mayKeepMaster(&servers[0]):
+	case prefersMaster && m.mayKeepMaster(&servers[0]):
 		c.keepMaster(m, servers, late)
-	case unasked && (servers[0].Info == nil || !m.synchronous()), c.awaitsMembers(m, servers) && c.now.Mono < f.someEnd():
+	case prefersMaster && (servers[0].Info == nil || !m.synchronous()):
+		// Wait: the master's INFO may yet allow keeping it, and without a record there is no member to promote.
+	case c.awaitsMembers(m, servers) && c.now.Mono < f.someEnd():
+		// Wait briefly for the remaining members.
 	default:
 		c.promoteMember(m, servers, late)
 	}
@@ -136,7 +139,8 @@ func (c *Core) keepMaster(m *master, servers []syncrep.Server, late bool) {
 	if !c.confirmLeadOrAbort(m) {
 		return
 	}
-	if next.Epoch = uint64(m.failover.epoch); !next.On() && !m.synchronous() {
+	next.Epoch = uint64(m.failover.epoch)
+	if !next.On() && !m.synchronous() {
 		c.confirmMaster(m) // the mode could not be turned on
 		return
 	}
@@ -283,7 +287,8 @@ func (c *Core) syncMaySucceed(m *master) bool {
 		return true
 	}
 	// Offsets read at different times can make every candidate look behind.
-	return d.sync.Required >= 0 && slices.ContainsFunc(m.replicas, func(r *replica) bool { return !r.sdown && r.connected() && !c.fresh(m, r) })
+	hasStaleInfo := func(r *replica) bool { return !r.sdown && r.connected() && !c.fresh(m, r) }
+	return d.sync.Required >= 0 && slices.ContainsFunc(m.replicas, hasStaleInfo)
 }
 
 func (c *Core) logSyncChoice(m *master, d *decision) {
@@ -332,7 +337,11 @@ func (c *Core) recordPromotion(m *master, i *instance, a syncAttempt) {
 // finishRestore ends an attempt that promoted the server which the configuration already names.
 func (c *Core) finishRestore(m *master) {
 	a := m.failover.sync
-	if !m.reportedOnThisConnection() || m.infoSentAt < a.restoredAt || m.info.Role != replication.Master || !c.verifyPromotion(m, &m.instance) || !c.confirmLeadOrAbort(m) {
+	isInfoCurrent := m.reportedOnThisConnection() && m.infoSentAt >= a.restoredAt
+	if !isInfoCurrent || m.info.Role != replication.Master {
+		return
+	}
+	if !c.verifyPromotion(m, &m.instance) || !c.confirmLeadOrAbort(m) {
 		return
 	}
 	c.confirmMaster(m)
@@ -350,8 +359,13 @@ func (c *Core) askDurability(m *master) {
 	}
 	s, member := &m.sync, m.sync.record.Members[0]
 	i := m.instanceAt(m.sync.addrOf(member))
-	if i == nil || !i.reportedOnThisConnection() || i.info.AOFSize == 0 || i.info.Loading || i.link.full() ||
-		i.info.RunID == member.RunID || s.askedRunID == i.info.RunID && s.askedOn == i.link.cmd.id {
+	if i == nil || !i.reportedOnThisConnection() || i.link.full() {
+		return
+	}
+	hasRestarted := i.info.RunID != member.RunID
+	hasLoadedAOF := i.info.AOFSize != 0 && !i.info.Loading
+	wasQueried := s.askedRunID == i.info.RunID && s.askedOn == i.link.cmd.id
+	if !hasRestarted || !hasLoadedAOF || wasQueried {
 		return
 	}
 	s.askedRunID, s.askedOn, s.asking = i.info.RunID, i.link.cmd.id, true

@@ -46,7 +46,8 @@ func (c *Core) syncStatus(m *master) status.SyncStatus {
 		s.State, s.Reason, s.Alternative = status.SyncBlocked, wait.Cause, wait.Alternative
 		return s
 	}
-	if s.State = status.SyncActive; c.enforcingSentinels(m) < quorum.Majority(m.voters()) {
+	s.State = status.SyncActive
+	if c.enforcingSentinels(m) < quorum.Majority(m.voters()) {
 		s.State, s.Reason = status.SyncActivating, diagnose.SyncUnconfirmed
 	}
 	s.Risk, s.NoSpare = c.syncRisk(m, members, s.Members)
@@ -181,8 +182,10 @@ func (d *decision) syncMembers() diagnose.SyncMembers {
 // logSyncStatus logs each change of the state. It skips the moments in which an election or a
 // new master's replicas are on their way.
 func (c *Core) logSyncStatus(m *master) {
-	settling := c.now.Mono < m.sync.recordAt+syncSettleTime || m.ballot.Unfinished(m.configEpoch) && c.now.Mono < m.ballot.CastAt()+syncRetry ||
-		m.sdown && c.now.Mono < m.sdownSince+syncRetry
+	isNewRecord := c.now.Mono < m.sync.recordAt+syncSettleTime
+	isNewElection := m.ballot.Unfinished(m.configEpoch) && c.now.Mono < m.ballot.CastAt()+syncRetry
+	isNewOutage := m.sdown && c.now.Mono < m.sdownSince+syncRetry
+	settling := isNewRecord || isNewElection || isNewOutage
 	s := c.syncStatus(m)
 	isWaiting := s.State == status.SyncBlocked || s.State == status.SyncActivating
 	unchecked := s.State == status.SyncActive && !m.reportedOnThisConnection() // the master may have restarted
@@ -223,17 +226,18 @@ func (c *Core) syncLeaseFields(m *master, why refusal.Reason) []resp.Value {
 //
 // Rule: SY-14.
 func (c *Core) showSync(id ReqID, m *master) {
-	status := c.syncStatus(m)
-	members := make([]resp.Value, len(status.Members))
-	for k, member := range status.Members {
+	s := c.syncStatus(m)
+	members := make([]resp.Value, len(s.Members))
+	for k, member := range s.Members {
 		members[k] = resp.Pairs(resp.Str("address"), resp.Str(member.Address), resp.Str("runid"), resp.Str(member.RunID),
 			resp.Str("state"), resp.Str(member.State), resp.Str("offset"), resp.Str(fmt.Sprint(member.Offset)))
 	}
 	c.reply(id, resp.Pairs(
-		resp.Str("state"), resp.Str(string(status.State)), resp.Str("reason"), resp.Str(diagnose.SyncWaitOf(&status).String()), resp.Str("risk"), resp.Str(status.Risk),
-		resp.Str("setting"), resp.Str(itoa(status.Setting)), resp.Str("replicas"), resp.Str(itoa(status.Replicas)),
-		resp.Str("quorum"), resp.Str(itoa(status.Quorum)), resp.Str("epoch"), resp.Str(fmt.Sprint(status.Epoch)),
-		resp.Str("members"), resp.List(members...), resp.Str("refusal"), resp.Str(status.Refusal),
+		resp.Str("state"), resp.Str(string(s.State)), resp.Str("reason"), resp.Str(diagnose.SyncWaitOf(&s).String()),
+		resp.Str("risk"), resp.Str(s.Risk),
+		resp.Str("setting"), resp.Str(itoa(s.Setting)), resp.Str("replicas"), resp.Str(itoa(s.Replicas)),
+		resp.Str("quorum"), resp.Str(itoa(s.Quorum)), resp.Str("epoch"), resp.Str(fmt.Sprint(s.Epoch)),
+		resp.Str("members"), resp.List(members...), resp.Str("refusal"), resp.Str(s.Refusal),
 	))
 }
 
