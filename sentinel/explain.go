@@ -12,8 +12,8 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// Explain writes the explanation of one master as text. It changes nothing. The
-// error is that of w, or says that there is no such master.
+// Explain writes the explanation of one master as text. It changes no state. It returns w's error, or an error if
+// there is no such master.
 //
 // Rule: O-35, O-43.
 func (c *Core) Explain(w io.Writer, name string) error {
@@ -25,10 +25,9 @@ func (c *Core) Explain(w io.Writer, name string) error {
 	return err
 }
 
-// Explanation tells why things stand as they do for one master, as of the last
-// step: why it counts as down or up, when an election starts and what holds it
-// back, who has voted for whom, and why each replica would be promoted or not. It
-// reports false if there is no such master, and changes nothing.
+// Explanation describes the state of one master as of the last step: why it is down or up, when an election starts and
+// what delays it, how the Sentinels have voted, and why each replica would be promoted or not. It returns false if
+// there is no such master, and changes no state.
 //
 // Rule: O-7, O-30.
 func (c *Core) Explanation(name string) (status.Explanation, bool) {
@@ -64,7 +63,7 @@ func (c *Core) Explanation(name string) (status.Explanation, bool) {
 	return x, true
 }
 
-// Masters are the names of all masters, sorted.
+// Masters returns the names of all masters, sorted.
 func (c *Core) Masters() []string {
 	names := make([]string, len(c.masters))
 	for i, m := range c.masters {
@@ -74,13 +73,14 @@ func (c *Core) Masters() []string {
 	return names
 }
 
-// explainer gives the reasons of one master, each kind by a method.
+// explainer gathers the facts for the reasons in one master's explanation. Each method covers one topic, and returns
+// nil if the topic does not apply. Package diagnose has most of the wording.
 type explainer struct {
 	c *Core
 	m *master
 }
 
-// facts are the data of a reason: names and values in turn.
+// facts builds the Data of a reason from alternating names and values. It converts durations to milliseconds.
 func facts(pairs ...any) map[string]any {
 	data := make(map[string]any, len(pairs)/2)
 	for i := 0; i+1 < len(pairs); i += 2 {
@@ -93,7 +93,7 @@ func facts(pairs ...any) map[string]any {
 	return data
 }
 
-// ago is how long before now t was.
+// ago formats the time since t.
 func (e explainer) ago(t time.Duration) string {
 	if t == never {
 		return "never"
@@ -101,7 +101,7 @@ func (e explainer) ago(t time.Duration) string {
 	return status.Lasting(e.c.now.Mono-t) + " ago"
 }
 
-// config tells where the master is, and who has said so.
+// config reports the master's address and epochs, and which Sentinel last switched it.
 func (e explainer) config() []status.Reason {
 	c, m := e.c, e.m
 	text := fmt.Sprintf("master %s, config epoch %d, current epoch %d", c.replicaName(m.current()), m.configEpoch, c.epoch)
@@ -115,7 +115,7 @@ func (e explainer) config() []status.Reason {
 	return []status.Reason{{Code: "config", OK: status.Neutral, Text: text, Rule: "B-432", Data: facts("config_epoch", uint64(m.configEpoch), "current_epoch", uint64(c.epoch))}}
 }
 
-// ping tells why we see the master down or not.
+// ping explains why this Sentinel considers the master SDOWN or not.
 func (e explainer) ping() []status.Reason {
 	c, m, l := e.c, e.m, e.m.link
 	p := diagnose.PingState{
@@ -137,7 +137,7 @@ func (e explainer) ping() []status.Reason {
 	return []status.Reason{p.Reason()}
 }
 
-// agreement tells who counts for ODOWN.
+// agreement reports which Sentinels count toward ODOWN, and whether enough are reachable to elect a leader.
 func (e explainer) agreement() []status.Reason {
 	c, m := e.c, e.m
 	a := diagnose.Agreement{
@@ -162,23 +162,23 @@ func (e explainer) peerStates() (states []diagnose.PeerState) {
 	return states
 }
 
-// peer names a peer.
+// peer returns p's address and short run ID, with a note if it is not gosentinel.
 func (e explainer) peer(p *peer) string {
 	kind := ""
-	if !p.link.isGosentinel && p.link.proof != proofNone { // else it has never answered
+	if !p.link.isGosentinel && p.link.proof != proofNone { // the kind of a peer that has never replied is unknown
 		kind = ", Redis or Valkey Sentinel"
 	}
 	return e.c.replicaName(p.addr) + " (" + shortID(p.runID) + kind + ")"
 }
 
-// ballot tells for whom we voted and what that forbids.
+// ballot reports this Sentinel's latest vote, and for how long that prevents a vote for another candidate.
 func (e explainer) ballot() []status.Reason {
 	c, m := e.c, e.m
 	b := &m.ballot
 	if c.disk.Failing {
 		return nil // a restart may forget the vote
 	}
-	// Once its configuration is there, and its name forgotten, a vote explains nothing.
+	// A vote explains nothing if its election has produced a configuration and the candidate is no longer known.
 	if b.Epoch == 0 || b.Vote == "" && !b.Unfinished(m.configEpoch) {
 		return nil
 	}
@@ -189,7 +189,7 @@ func (e explainer) ballot() []status.Reason {
 	return []status.Reason{v.Reason()}
 }
 
-// replicas tells which replica would be promoted, and why no other.
+// replicas explains which server would be promoted now, and gives the verdict on each replica.
 func (e explainer) replicas() []status.Reason {
 	standings, d := e.c.standings(e.m), e.c.decision(e.m)
 	r := status.Reason{Code: "replicas", OK: status.Bad, Rule: "B-711",
@@ -225,5 +225,5 @@ func (e explainer) replicas() []status.Reason {
 	return []status.Reason{r}
 }
 
-// shortID is the head of a run id, enough to know it by.
+// shortID returns the first 8 characters of a run ID, which identify a Sentinel in messages.
 func shortID(id string) string { return id[:min(8, len(id))] }

@@ -9,7 +9,8 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// connectionError returns the last error of i, or nil if there is none or it may be transient.
+// connectionError returns the last connection error of i, or nil if there is none or it may be transient. An error is
+// reported only if i has never replied, is SDOWN, or keeps failing, so that an ordinary reconnection raises no alarm.
 func (c *Core) connectionError(i *instance) *status.ConnectionError {
 	l := i.link
 	f := l.failure
@@ -33,7 +34,7 @@ func (c *Core) connectionError(i *instance) *status.ConnectionError {
 	}
 }
 
-// connectionErrors lists those of the master, the replicas and the peers, in that order.
+// connectionErrors returns the connection errors of the master, the replicas and the peers, in that order.
 func (c *Core) connectionErrors(m *master) (all []status.ConnectionError) {
 	m.eachInstance(func(i *instance) {
 		e := c.connectionError(i)
@@ -44,7 +45,7 @@ func (c *Core) connectionErrors(m *master) (all []status.ConnectionError) {
 	return all
 }
 
-// unreachable says why this Sentinel has no working connection to the master, or returns nil.
+// unreachable returns the reason why this Sentinel has no working connection to the master, or nil.
 func (c *Core) unreachable(m *master) refusal.Reason {
 	i := m.currentInstance()
 	e := c.connectionError(i)
@@ -57,8 +58,9 @@ func (c *Core) unreachable(m *master) refusal.Reason {
 	return nil
 }
 
-// withRootCause starts a sentence with the master's connection error if that explains the rest.
-// In an ordinary outage the state of the failover matters more, so the sentence stays as it is.
+// withRootCause prefixes a verdict's sentence with the master's connection error if the master has never replied or
+// the error suggests a misconfiguration. In an ordinary outage the state of the failover matters more, so the sentence
+// is unchanged.
 func (c *Core) withRootCause(m *master, sentence string) string {
 	i := m.currentInstance()
 	e := c.connectionError(i)
@@ -73,7 +75,7 @@ func (c *Core) withRootCause(m *master, sentence string) string {
 	return cause + "; " + sentence
 }
 
-// replicationLinks gives a reason for each replica that responds but does not replicate from a working master.
+// replicationLinks returns a reason for each replica that responds but does not replicate from a working master.
 func (e explainer) replicationLinks() (reasons []status.Reason) {
 	for _, r := range e.m.replicas {
 		if e.c.hasBrokenLink(r) {

@@ -7,7 +7,8 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// start tells what holds an attempt of ours back, and when it begins.
+// start explains when this Sentinel starts its election and what delays it. It reads the same schedule that decides
+// the start, so the two cannot disagree.
 func (e explainer) start() []status.Reason {
 	c, m := e.c, e.m
 	needsElection := m.odown || m.disputed != never
@@ -31,7 +32,7 @@ func (e explainer) start() []status.Reason {
 	return []status.Reason{p.Reason()}
 }
 
-// attempt tells how our own attempt stands.
+// attempt describes this Sentinel's failover in progress.
 func (e explainer) attempt() []status.Reason {
 	c, m, f := e.c, e.m, &e.m.failover
 	if f.state == stateNone {
@@ -49,8 +50,8 @@ func (e explainer) attempt() []status.Reason {
 	return []status.Reason{a.Reason()}
 }
 
-// standings are how m's replicas do in the choice of a new master: the best first
-// if there is one, then the others as they are known.
+// standings returns the verdict on each replica as a candidate for promotion: the selected one first, if any, then the
+// others in the order of m.replicas.
 //
 // Rule: O-33.
 func (c *Core) standings(m *master) []status.Standing {
@@ -67,6 +68,7 @@ func (c *Core) standings(m *master) []status.Standing {
 	return all
 }
 
+// standingOf returns the verdict on m.replicas[k] with its reason.
 func (d *decision) standingOf(k int) status.Standing {
 	r, best := d.m.replicas[k], d.replica()
 	candidate, why := d.replicas()[k].Candidate, d.replicas()[k].Rejection
@@ -100,7 +102,7 @@ func (d *decision) standingOf(k int) status.Standing {
 	return s
 }
 
-// whyBest says by what the best replica comes before the next.
+// whyBest returns the criterion by which the selected replica beats the next eligible one, and a sentence about it.
 func (d *decision) whyBest() (by, text string) {
 	next, reports := -1, d.replicas()
 	for k := range reports {
@@ -116,7 +118,8 @@ func (d *decision) whyBest() (by, text string) {
 	return by, "it " + advantage + ", " + d.m.replicas[next].name + " is the next choice"
 }
 
-// advantageOver says why the selected replica ranks before m.replicas[k].
+// advantageOver returns the criterion by which the selected replica ranks above m.replicas[k], and a phrase for it.
+// Reports and Advantages have the master at index 0, so that replica has index k+1 there.
 func (d *decision) advantageOver(k int) (by, text string) {
 	if d.m.synchronous() && d.sync.Advantages[k+1] != "" {
 		return "synchronous_mode", d.sync.Advantages[k+1]

@@ -28,16 +28,18 @@ func (m *master) rejectsWrites() bool {
 	if slices.ContainsFunc(in.Replicas, func(r replication.Reported) bool { return r.Online }) {
 		return true // they are connected, and lag too much
 	}
-	// A new master's INFO predates its replicas, and is not repeated for ten seconds.
+	// A new master's INFO can predate its replicas' connections and is not repeated for ten seconds,
+	// so a replica that has reported a link since then overrides it.
 	return !slices.ContainsFunc(m.replicas, func(r *replica) bool { return !r.sdown && r.info.LinkUp && r.infoAt >= m.infoAt })
 }
 
-// hasRejectedWrites covers a master that has good replicas, but too few. It may be one INFO period out of date.
+// hasRejectedWrites reports whether the master has recently replied NOREPLICAS. Unlike rejectsWrites, it detects a
+// master that has some good replicas but too few. It may be one INFO period out of date.
 func (m *master) hasRejectedWrites() bool {
 	return m.info.MinReplicas && m.process.rejections.AreCurrent
 }
 
-// impairment says why a master that is up does not serve its clients, or nil if it does.
+// impairment returns the reason why a master that is up does not serve its clients, or nil if it does.
 func (m *master) impairment() refusal.Reason {
 	switch {
 	case m.loading():
@@ -50,7 +52,7 @@ func (m *master) impairment() refusal.Reason {
 	return nil
 }
 
-// tlsFailure is the TLS error that ends the connections to i, or "".
+// tlsFailure returns the TLS error that currently prevents connections to i, or "".
 func (i *instance) tlsFailure() string {
 	if i.link.complaints.IsActive(problems.Connect, connerr.TLSWord) && i.link.failure.Fault == status.FaultTLS {
 		return i.link.failure.Text
@@ -58,7 +60,7 @@ func (i *instance) tlsFailure() string {
 	return ""
 }
 
-// tlsFailures lists the servers and peers of m that TLS keeps unreachable.
+// tlsFailures lists the servers and peers of m that are unreachable because of a TLS error.
 func (c *Core) tlsFailures(m *master) (failures []diagnose.TLSFailure) {
 	m.eachInstance(func(i *instance) {
 		if cause := i.tlsFailure(); cause != "" {
@@ -68,7 +70,7 @@ func (c *Core) tlsFailures(m *master) (failures []diagnose.TLSFailure) {
 	return failures
 }
 
-// downCause says why m is SDOWN.
+// downCause describes why m is SDOWN.
 func (c *Core) downCause(m *master) string {
 	d := diagnose.DownMaster{
 		Silence: m.link.silence(c), DownAfter: m.downAfter, NeverReplied: m.link.neverReplied(),

@@ -8,7 +8,7 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// How verdicts, explanations, findings and dry runs present synchronous mode.
+// This file gathers the facts with which verdicts, explanations, findings and dry runs present synchronous mode.
 //
 // Rule: O-120, O-121.
 
@@ -16,7 +16,7 @@ import (
 // failover or change of members passes through those states.
 const syncStuckAfter = 3 * time.Second
 
-// syncImpairment says why proxies accept no writes for m, or returns "".
+// syncImpairment describes why synchronous mode keeps proxies from accepting writes for m, or returns "".
 func (c *Core) syncImpairment(m *master) string {
 	return diagnose.SyncImpairment(c.syncReport(m), m.fleet.AllRefuse(c.now.Mono))
 }
@@ -26,7 +26,8 @@ func (c *Core) isSyncImpaired(m *master) bool {
 	return m.wantsSync() && diagnose.IsSyncImpaired(c.syncReport(m), m.fleet.AllRefuse(c.now.Mono))
 }
 
-// changesMembers reports whether this Sentinel's attempt is only meant to give m another record.
+// changesMembers reports whether this Sentinel's attempt only changes the record (the members and k) of m's
+// synchronous group. Reports must not present such an election as a failover.
 func (m *master) changesMembers() bool {
 	f := &m.failover
 	if !m.wantsSync() || f.state == stateNone {
@@ -38,7 +39,7 @@ func (m *master) changesMembers() bool {
 	return keepsMaster && f.promoted == nil && !f.sentOne
 }
 
-// sync gives the state of the mode, each member, and the peers that do not support it.
+// sync explains the state of the mode, each member, and a peer that does not support the mode.
 func (e explainer) sync(s *status.SyncStatus) []status.Reason {
 	if s == nil {
 		return nil
@@ -46,7 +47,8 @@ func (e explainer) sync(s *status.SyncStatus) []status.Reason {
 	return []status.Reason{diagnose.ExplainSync(s, e.c.describeUnsupportedPeer(e.m))}
 }
 
-// noteSyncImpairment records since when proxies have accepted no writes for m.
+// noteSyncImpairment sets the time at which the current impairment becomes a finding, or clears it when proxies accept
+// writes again.
 func (c *Core) noteSyncImpairment(m *master) {
 	switch {
 	case !c.isSyncImpaired(m):
@@ -56,6 +58,7 @@ func (c *Core) noteSyncImpairment(m *master) {
 	}
 }
 
+// findSync adds the findings about m's synchronous group to found.
 func (c *Core) findSync(m *master, found *diagnose.List) {
 	s := c.syncReport(m)
 	if s == nil {

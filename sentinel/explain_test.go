@@ -34,10 +34,10 @@ func TestExplainCommand(t *testing.T) {
 	require.ErrorContains(t, r.c.Explain(&bytes.Buffer{}, "none"), `no such master: "none"`)
 }
 
-// Who has never answered may be of our kind.
+// A peer that has never replied may be gosentinel, so it is not labelled as Redis Sentinel.
 //
 // Rule: E-5, O-30.
-func TestExplainNamesOriginals(t *testing.T) {
+func TestExplainNamesRedisSentinels(t *testing.T) {
 	r := newRig(t, around(watched("mm", "10.0.0.1", 6379, 2), 1, 2))
 	m := r.c.byName["mm"]
 	text := func() string { x, _ := r.c.Explanation("mm"); return x.Text() }
@@ -46,7 +46,7 @@ func TestExplainNamesOriginals(t *testing.T) {
 	require.Contains(t, text(), "10.0.0.3:26379 (bbbbbbbb, Redis or Valkey Sentinel) is not connected")
 }
 
-// Each state has its verdict, and telling changes nothing.
+// Each state has its verdict, and explaining changes no state.
 //
 // Rule: O-7, O-31, O-32.
 func TestVerdicts(t *testing.T) {
@@ -131,7 +131,7 @@ func good(c *Core, m *master) {
 	m.replicas[0].link.cmd.state = connUp
 }
 
-// What holds an attempt back is told, each with its rule and how long it lasts.
+// Each hold on an election is reported with its rule and its remaining time.
 //
 // Rule: E-11, E-16, E-45, E-58, O-30.
 func TestExplainHolds(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// verdict is the first thing that is to be said of m, and the sentence that says
-// it.
+// verdict returns the most important fact about m's state, as a code and as a sentence. The sentence includes a
+// connection or TLS error that is the root cause.
 //
 // Rule: O-31.
 func (c *Core) verdict(m *master) (status.Verdict, string) {
@@ -15,6 +15,8 @@ func (c *Core) verdict(m *master) (status.Verdict, string) {
 	return verdict, diagnose.WithTLSCause(c.withRootCause(m, sentence), c.tlsFailures(m))
 }
 
+// stateVerdict returns the verdict of the first state that applies: an activity of this Sentinel, ODOWN, SDOWN, or
+// else the readiness for a failover.
 func (c *Core) stateVerdict(m *master) (status.Verdict, string) {
 	switch activity := c.activity(m); {
 	case activity.Phase != diagnose.PhaseIdle:
@@ -32,7 +34,7 @@ func (c *Core) electorate(m *master) diagnose.Electorate {
 	return diagnose.Electorate{Voters: m.voters(), Usable: c.usable(m), Quorum: m.options.Quorum}
 }
 
-// activity returns what this Sentinel is doing about m.
+// activity returns this Sentinel's current activity for m, such as TILT or the phase of a failover.
 func (c *Core) activity(m *master) diagnose.Activity {
 	f := &m.failover
 	a := diagnose.Activity{Epoch: f.epoch}
@@ -74,7 +76,7 @@ func (c *Core) outageFacts(m *master) *diagnose.Outage {
 	return o
 }
 
-// noCandidate says why no server of m can be promoted, or returns nil if one can.
+// noCandidate returns the reason why no server of m can be promoted, or nil if one can.
 func (c *Core) noCandidate(m *master) *diagnose.NoCandidate {
 	switch {
 	case c.anyEligible(m):
@@ -93,13 +95,14 @@ func (c *Core) electionStart(m *master) diagnose.ElectionStart {
 	return diagnose.ElectionStart{IsBlocked: at >= farAway, In: max(at, c.now.Mono) - c.now.Mono}
 }
 
-// notReady says why a failover could not succeed if m went down now, or returns "".
+// notReady describes why a failover could not succeed if m went down now, or returns "".
 func (c *Core) notReady(m *master) string {
 	readiness := c.readiness(m)
 	return readiness.Obstacle()
 }
 
-// readiness runs for every overview, so it builds a text only for a condition that holds.
+// readiness gathers the facts that decide whether a failover could succeed if m went down now. It runs for every
+// overview, so it builds a text only for a condition that holds.
 //
 // Rule: O-32.
 func (c *Core) readiness(m *master) diagnose.Readiness {
@@ -128,7 +131,7 @@ func (c *Core) readiness(m *master) diagnose.Readiness {
 	return r
 }
 
-// agreeing is how many see m down, ourselves included.
+// agreeing counts the Sentinels that report m down, including this one.
 func (c *Core) agreeing(m *master) (n int) {
 	if m.sdown {
 		n++
@@ -141,7 +144,7 @@ func (c *Core) agreeing(m *master) (n int) {
 	return n
 }
 
-// followers is how many replicas follow the one that was promoted, of how many.
+// followers returns how many replicas have been repointed to the promoted one, and how many must be in total.
 func (m *master) followers() (done, all int) {
 	for _, r := range m.replicas {
 		if !r.promoted {
@@ -154,7 +157,8 @@ func (m *master) followers() (done, all int) {
 	return done, all
 }
 
-// candidateName names whom a vote is for.
+// candidateName returns the name under which messages show the candidate with a run ID: its address if it is a known
+// peer.
 func (c *Core) candidateName(m *master, id quorum.RunID) string {
 	switch p := m.findPeer(string(id)); {
 	case id == c.self():

@@ -12,51 +12,53 @@ import (
 	"gosentinel/sentinel/internal/diagnose"
 )
 
-// Synchronous mode (docs/spec/sync.md). This file keeps a master's record and decides when it
-// must change. sync_peers.go shares it, sync_select.go is the leader's part, and sync_status.go
-// reports it. sync_forget.go removes members. The rules themselves are in package syncrep.
+// In synchronous mode, proxies acknowledge a write only after k member replicas have it. The record
+// (syncrep.Record) holds k and the member processes, the master first. Only an election changes it.
+//
+// This file stores a master's record and decides when it must change. sync_peers.go shares it, sync_select.go is the
+// leader's part, and sync_status.go reports it. Package syncrep has the rules, and docs/spec/sync.md specifies them.
 
 const (
 	// syncRetry is the pause after a failed attempt. Writers are waiting, so failover-timeout is too long.
 	syncRetry = time.Second
-	// maxSyncBackoff bounds the pause between changes of the record that fail. Each one holds the writers.
+	// maxSyncBackoff bounds the pause between changes of the record that fail. Each attempt pauses writes.
 	maxSyncBackoff = 30 * time.Second
 	// minAbsenceGrace allows for replicas that reconnect and acknowledge once a second.
 	minAbsenceGrace = 3 * time.Second
 	// joinPoll is how often a replica is polled while only its rewrite keeps it from joining.
 	joinPoll = 200 * time.Millisecond
-	// recordPatience is how long the record of a new config epoch may take to arrive.
+	// recordPatience is how long the record of a new config epoch may take to arrive before an election creates another.
 	recordPatience = 500 * time.Millisecond
 )
 
 // syncState is a master's synchronous mode. The zero value is a mode that was never on.
 type syncState struct {
 	record   syncrep.Record
-	recordAt time.Duration // when this process got it
-	target   int           // the k that the Sentinels' settings ask for
+	recordAt time.Duration // when this process adopted or loaded the record
+	target   int           // the k that results from the settings of all Sentinels
 	lowered  bool          // SENTINEL SET has reduced this Sentinel's setting
-	// asyncUntil is when the last lease ends that was granted before the mode was on.
+	// asyncUntil is the expiry of the last lease that this Sentinel granted before the mode was on.
 	asyncUntil time.Duration
 	forgotten  []replication.Addr // members that SENTINEL FORGET has named
 
 	attendance syncrep.Attendance
-	spansHosts bool
+	spansHosts bool // the cached result of master.spansHosts
 	repair     repairPlan
 
-	changeNeeded bool
-	changeSince  time.Duration // when that was first seen
-	retryAt      time.Duration // no change starts before
-	failures     int           // changes in a row that did not take effect
+	changeNeeded bool          // the cached result of needsSyncChange
+	changeSince  time.Duration // when changeNeeded last changed
+	retryAt      time.Duration // the earliest start of the next change
+	failures     int           // consecutive failed changes, for the backoff
 
 	emptiedRunID string // a process that was found empty when it was promoted
 	durableRunID string // the master process that runs with appendfsync always
-	askedRunID   string // the one that was asked about it, on the connection askedOn
+	askedRunID   string // the process that was last queried for appendfsync, on the connection askedOn
 	askedOn      LinkID
-	asking       bool // its reply is outstanding
+	asking       bool // that query is in flight
 
-	sharedLoginUntil time.Duration // until then, a proxy is taken to use this Sentinel's login
+	sharedLoginUntil time.Duration // until then, an embedded proxy is assumed to use this Sentinel's login
 
-	logged diagnose.SyncLogEntry // the status that the log has
+	logged diagnose.SyncLogEntry // the status that was last logged
 	next   time.Duration         // when stepSync is due
 }
 
@@ -72,8 +74,8 @@ func (m *master) wantsSync() bool {
 // epoch and the address, so the two can arrive separately.
 func (m *master) hasCurrentRecord() bool { return m.sync.record.Epoch == uint64(m.configEpoch) }
 
-// replacedInRecord reports whether a record that is newer than m's configuration names another
-// master process. That lasts until the next election if its leader stopped before the announcement.
+// replacedInRecord reports whether a record that is newer than m's configuration names another master process. If the
+// leader that wrote the record stopped before it announced the promotion, this lasts until the next election.
 func (m *master) replacedInRecord() bool {
 	record := &m.sync.record
 	if !record.On() || record.Epoch <= uint64(m.configEpoch) {
@@ -82,7 +84,9 @@ func (m *master) replacedInRecord() bool {
 	return m.info.RunID != record.Members[0].RunID
 }
 
-// stepSync follows the settings, talks to the peers and notes whether the record must change.
+// stepSync does the periodic work of synchronous mode for m: it combines the Sentinels' settings, tests and repairs
+// the servers, decides whether the record must change, and exchanges it with the peers. It starts no election itself;
+// the election schedule reads syncChangeTime.
 func (c *Core) stepSync(m *master) {
 	s := &m.sync
 	c.reviewForgotten(m)
@@ -115,7 +119,8 @@ func (c *Core) stepSync(m *master) {
 	c.logSyncStatus(m)
 }
 
-// syncChanged lets everything that depends on the mode act again.
+// syncChanged reschedules everything that depends on the record or the settings, and makes the next notice to each
+// peer urgent.
 func (c *Core) syncChanged(m *master) {
 	m.eachInstance(func(i *instance) { c.touch(i) })
 	for _, p := range m.peers {
@@ -127,7 +132,8 @@ func (c *Core) syncChanged(m *master) {
 	c.touch(&m.node)
 }
 
-// adoptRecord makes a newer record m's.
+// adoptRecord replaces m's record with a newer one and has it saved. It polls the servers again, because INFO that
+// predates a record cannot show whether a server is still the process that the record names.
 //
 // Rule: SY-2.
 func (c *Core) adoptRecord(m *master, record syncrep.Record) {
@@ -145,11 +151,12 @@ func (c *Core) adoptRecord(m *master, record syncrep.Record) {
 	c.changeMaster(m)
 	c.syncChanged(m)
 	m.eachInstance(c.askAnew)
-	c.touch(m.link) // the mode decides how soon it is dialled again
+	c.touch(m.link) // the reconnection delay depends on the mode
 	c.judgeDown(&m.instance)
 }
 
-// learnMembers monitors each member, even one that the master has never listed to this Sentinel.
+// learnMembers starts monitoring each member replica of the record, even one that the master has never listed to this
+// Sentinel. A failover needs the offsets of the members, and the master may be down by then.
 func (c *Core) learnMembers(m *master) {
 	if !m.hasCurrentRecord() || m.failover.state != stateNone {
 		return
@@ -172,13 +179,14 @@ func (c *Core) learnMembers(m *master) {
 	}
 }
 
-// syncServers returns m and then its replicas, with the INFO of those that have replied on their
-// current connection to a request sent at or after since.
+// syncServers returns the facts that package syncrep needs about m (index 0) and its replicas (index k+1 for
+// m.replicas[k]). A server's Info is nil unless it has replied on its current connection to a request sent at or after
+// since: an older reply may come from a previous process or lack acknowledged writes.
 func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 	describe := func(i *instance) syncrep.Server {
 		wasPromotedEmpty := i.info.Empty && i.role == replication.Master && i.info.RunID == m.sync.emptiedRunID
 		s := syncrep.Server{Addr: m.sync.recordedAddr(i.addr), Version: i.process.version, Discarded: i.info.Discarded() || wasPromotedEmpty}
-		// A master counts as down when it has merely restarted, so its silence is checked directly.
+		// SDOWN does not mean unresponsive here, because a master is also SDOWN after a restart.
 		responds := i.link.silence(c) <= m.downAfter || i.infoAt+m.downAfter >= c.now.Mono
 		isCurrent := i.reportedOnThisConnection() && i.infoSentAt >= since
 		isValid := !i.infoError && i.info.RunID != ""
@@ -210,8 +218,9 @@ func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 	return servers
 }
 
-// listedHost returns the host under which m lists r. Proxies find a member in that list, which may
-// have an announced host name for a server that this Sentinel knows by its IP or by another name.
+// listedHost returns the host under which the master's INFO lists r. The record must use that spelling, because
+// proxies look members up in that list. The list may have an announced host name for a server that this Sentinel knows
+// by its IP or by another name.
 //
 // Rule: SY-8.
 func (c *Core) listedHost(m *master, r *replica) string {
@@ -226,8 +235,9 @@ func (c *Core) listedHost(m *master, r *replica) string {
 	return r.addr.Host
 }
 
-// mayKeepMaster reports whether the record can change without a promotion. Before the mode is on,
-// any working master that permits CLIENT KILL will do (SY-17).
+// mayKeepMaster reports whether the record can change without a promotion; s describes the master. While the mode is
+// on, only the record's own master process is known to have every acknowledged write. Before that, any working master
+// qualifies if it permits CLIENT KILL, which the leader needs to disconnect asynchronous proxies.
 func (m *master) mayKeepMaster(s *syncrep.Server) bool {
 	if m.sdown || m.isNode() {
 		return false
@@ -243,7 +253,7 @@ func (c *Core) proposeRecord(m *master, servers []syncrep.Server) syncrep.Record
 	s := &m.sync
 	next := c.proposeMembers(m, s.target, servers)
 	if s.record.On() && s.target > s.record.Replicas && !next.Covered(servers, 0) {
-		return c.proposeMembers(m, s.record.Replicas, servers) // members can still change
+		return c.proposeMembers(m, s.record.Replicas, servers) // too few replicas for the higher k, but the members may still change
 	}
 	return next
 }
@@ -253,8 +263,8 @@ func (c *Core) proposeMembers(m *master, k int, servers []syncrep.Server) syncre
 	return s.attendance.Propose(&s.record, k, servers, s.forgotten, c.now.Mono)
 }
 
-// awaitsRewriteToJoin reports whether i is in sync, but not a member until its rewrite ends.
-// The group tolerates one failure less until then.
+// awaitsRewriteToJoin reports whether i is in sync but cannot become a member until the rewrite of its append-only
+// file ends. The group tolerates one failure fewer until then, so such a replica is polled more often.
 //
 // Rule: SY-8.
 func (i *instance) awaitsRewriteToJoin() bool {
@@ -264,13 +274,14 @@ func (i *instance) awaitsRewriteToJoin() bool {
 	return !i.of.sync.record.HasProcess(i.info.RunID)
 }
 
-// absenceGrace is how long a member may be disconnected from m, or acknowledge nothing, before it leaves.
+// absenceGrace returns how long a member may be disconnected from m, or acknowledge nothing, before it is removed from
+// the record.
 //
 // Rule: SY-16.
 func (m *master) absenceGrace() time.Duration { return max(m.downAfter, minAbsenceGrace) }
 
-// stalledReplicas returns the replicas that m lists although they have stopped acknowledging. It keeps
-// listing one whose host has failed until repl-timeout.
+// stalledReplicas returns the replicas that the master lists as online although they have stopped acknowledging. The
+// online state is not enough, because the master keeps it until repl-timeout after a replica's host has failed.
 func (m *master) stalledReplicas() (stalled []replication.Addr) {
 	for listed, seconds := range replication.SecondsSinceAck(m.infoText) {
 		if listed.Online && seconds > int64(m.absenceGrace()/time.Second) {
@@ -289,9 +300,9 @@ func (c *Core) needsSyncChange(m *master) bool {
 	case !m.wantsSync() || m.sdown:
 		return false
 	case m.synchronous() && !m.hasCurrentRecord():
-		return true
+		return true // no lease is granted without a record for the config epoch
 	case s.target > 0 && c.unsupportedSyncPeer(m) != nil:
-		return false
+		return false // that peer would ignore the record
 	}
 	servers := c.syncServers(m, s.recordAt)
 	if !m.mayKeepMaster(&servers[0]) {
@@ -302,18 +313,19 @@ func (c *Core) needsSyncChange(m *master) bool {
 	return !next.SameContent(&s.record) && next.Covered(servers, m.checkpoints.Due())
 }
 
-// olderMember returns a member replica that cannot follow the master's version, or nil.
+// olderMember returns a member replica whose version cannot follow the master's, or nil. Such a replica acknowledges
+// commands that it does not know and has skipped, so its acknowledgement proves nothing.
 //
 // Rule: SY-15.
 func (c *Core) olderMember(m *master) *instance {
 	differs := func(r *replica) bool { return r.process.version != m.process.version }
-	if !slices.ContainsFunc(m.replicas, differs) { // each lease request gets here
+	if !slices.ContainsFunc(m.replicas, differs) { // a fast path, because each lease request calls this
 		return nil
 	}
 	return m.syncInstance(m.sync.record.OlderMember(c.syncServers(m, never)))
 }
 
-// syncInstance is the instance with index k in syncServers, or nil for -1.
+// syncInstance returns the instance with index k in the result of syncServers, or nil for -1.
 func (m *master) syncInstance(k int) *instance {
 	switch {
 	case k < 0:
@@ -324,7 +336,9 @@ func (m *master) syncInstance(k int) *instance {
 	return &m.replicas[k-1].instance
 }
 
-// syncChangeTime is when this Sentinel may start an election for another record.
+// syncChangeTime returns when this Sentinel may start an election for another record. It returns farAway if no change
+// is needed or too few Sentinels are reachable to win. A missing record may still be in flight from a peer, so that
+// case waits for recordPatience.
 func (c *Core) syncChangeTime(m *master) time.Duration {
 	s := &m.sync
 	if !s.changeNeeded || c.usable(m) < quorum.Need(m.voters(), m.options.Quorum) {
@@ -337,8 +351,9 @@ func (c *Core) syncChangeTime(m *master) time.Duration {
 	return max(since, s.retryAt)
 }
 
-// syncDownTime is when the master counts as down although it responds, or farAway. Waiting for
-// down-after would give a restarted master time to overwrite its replicas.
+// syncDownTime returns since when the master counts as SDOWN although it may respond, because it has restarted or been
+// replaced. The result never means that the current SDOWN continues, and farAway that no such rule applies. Waiting
+// for down-after would give a restarted master time to overwrite its replicas.
 //
 // Rule: SY-10, M-1.
 func (m *master) syncDownTime() time.Duration {
@@ -371,8 +386,9 @@ func (m *master) syncDownTime() time.Duration {
 	return farAway
 }
 
-// keptByNewRecord reports whether a record from during this SDOWN names the process that has replied
-// during it. The leader that wrote the record has also closed this Sentinel's connections to it.
+// keptByNewRecord reports whether a record adopted during this SDOWN names the master process that has replied during
+// it. SDOWN may then end without INFO on a new connection. Otherwise it would outlast the recovery, because the leader
+// that wrote the record has also closed this Sentinel's connections to the master.
 func (m *master) keptByNewRecord() bool {
 	s := &m.sync
 	return s.recordAt > m.sdownSince && m.infoAt >= m.sdownSince && m.info.RunID == s.record.Members[0].RunID
@@ -394,9 +410,12 @@ func (m *master) awaitsRole(in *replication.Info) bool {
 	return startedAsReplica(in) && m.wantsSync()
 }
 
-// ensureSafeToRepoint reports whether this Sentinel may point r to its master. If the record is outdated,
-// or never reaches a majority, that erases a member's data. A promotion that this Sentinel missed
-// has closed its connections, so a confirmation that is newer than the connection rules this out.
+// ensureSafeToRepoint reports whether this Sentinel may point r to m's master. If the record lacks a recent
+// confirmation, it requests one from the peers.
+//
+// Repointing erases a member's data if the record is outdated or never reaches a majority. A promotion that this
+// Sentinel missed has closed its connections to the server, so a confirmation that is newer than the connection rules
+// that out.
 //
 // Rule: SY-13.
 func (c *Core) ensureSafeToRepoint(m *master, r *replica) bool {
@@ -415,14 +434,17 @@ func (c *Core) ensureSafeToRepoint(m *master, r *replica) bool {
 	return intact && c.ensureRecordConfirmed(m, max(r.roleSince, r.confSince, r.link.cmd.triedAt))
 }
 
-// joinsImmediately reports whether r was started as a replica of no server and waits to be pointed to m.
+// joinsImmediately reports whether r may be pointed to m without the usual delay, because it was started as a replica
+// that waits for its role. That does not apply if r follows another known replica, if this process has followed the
+// master before, or if no majority confirms the master's address.
 //
 // Rule: SY-11.
 func (c *Core) joinsImmediately(m *master, r *replica) bool {
 	return m.awaitsRole(&r.info) && m.followedBy(r) == nil && r.runID != r.followedAs && c.confirmed(m)
 }
 
-// checkSyncSetting returns the error reply if SENTINEL SET must not raise sync-replicas to k.
+// checkSyncSetting returns the error reply if SENTINEL SET must not raise sync-replicas to k. Proxies hold all
+// commands while a setting cannot be met, so accepting it would cause an outage.
 //
 // Rule: SY-1.
 func (c *Core) checkSyncSetting(m *master, k int) error {
@@ -438,7 +460,9 @@ func (c *Core) checkSyncSetting(m *master, k int) error {
 	return setting.Check()
 }
 
-// applySyncSetting follows a SENTINEL SET of sync-replicas, or undoes it and returns the error.
+// applySyncSetting validates the value of sync-replicas that SENTINEL SET has just stored, and returns "" or the error
+// reply. On an error it restores the previous value, before. Only an increase can be refused, so an operator can
+// always lower the setting of a blocked group.
 func (c *Core) applySyncSetting(m *master, before int) string {
 	k := m.options.SyncReplicas
 	inForce := max(before, m.sync.record.Replicas)
@@ -451,7 +475,8 @@ func (c *Core) applySyncSetting(m *master, before int) string {
 	return ""
 }
 
-// refusesHolder reports whether a proxy is too old for the mode.
+// refusesHolder reports whether a proxy must get no lease because it predates the mode and would not wait for
+// replicas. A proxy shows its support by the suffix of its holder name.
 //
 // Rule: SY-7.
 func (m *master) refusesHolder(holder string) bool {
@@ -461,5 +486,6 @@ func (m *master) refusesHolder(holder string) bool {
 // postponeRetry delays the next change of the record after a failed attempt.
 func (s *syncState) postponeRetry(now time.Duration) { s.retryAt = max(s.retryAt, now+syncRetry) }
 
-// noteSharedLogin records that a proxy uses this Sentinel's login.
+// noteSharedLogin records that an embedded proxy uses this Sentinel's login, so that SENTINEL SET also tests the
+// commands that the proxy needs.
 func (s *syncState) noteSharedLogin(now time.Duration) { s.sharedLoginUntil = now + leaseWant }

@@ -8,8 +8,8 @@ import (
 	"gosentinel/replication"
 )
 
-// This file translates between this Sentinel's addresses and those in a record, which all Sentinels
-// and proxies share.
+// This file translates between this Sentinel's addresses and those in the record of synchronous mode, which lists
+// the group's members. All Sentinels and proxies share the record, so its addresses must be valid on every host.
 //
 // Rule: SY-2.
 
@@ -28,13 +28,14 @@ func (s *syncState) isMember(a replication.Addr) bool {
 	return s.record.MemberAt(s.recordedAddr(a)) >= 0
 }
 
-// addrOf returns a member's address. A record of 0.3.0 can contain its leader's loopback IP.
+// addrOf returns a member's address for use on this host. A record written by version 0.3.0 can contain its leader's
+// loopback IP.
 func (s *syncState) addrOf(member syncrep.Member) replication.Addr {
 	return s.shareable(member.Addr)
 }
 
-// shareable removes an IP that means another server on every host. Debian resolves each host's own
-// name to 127.0.1.1.
+// shareable removes the loopback IP from the address of a named server if the group spans hosts. Such an IP means a
+// different server on every host: Debian resolves each host's own name to 127.0.1.1.
 func (s *syncState) shareable(a replication.Addr) replication.Addr {
 	if s.spansHosts && a.Host != a.IP && isLoopback(a.IP) {
 		a.IP = ""

@@ -8,26 +8,29 @@ import (
 	"gosentinel/replication"
 )
 
-// decideSynchronously replaces the selection in d with that of syncrep.Decide. attempt is the
-// failover that will carry it out, or nil for a preview.
+// decideSynchronously replaces the selection in d with that of syncrep.Decide. The ordinary selection finds the best
+// available copy, but synchronous mode must promote a server that has every acknowledged write. attempt is the
+// failover that will carry out the decision, or nil for a preview.
 //
 // Rule: D-1, SY-5.
 func (c *Core) decideSynchronously(d *decision, g *bestcopy.Group, want *failoverRequest, attempt *failover) {
 	m := d.m
 	masterIsUp := !m.sdown && m.connected() && m.role == replication.Master
 	if m.replacedInRecord() {
-		masterIsUp = false // no member is pointed to it again (SY-13), so none can catch up
+		masterIsUp = false // no member is pointed to a replaced master again, so none can catch up
 	}
 	request := syncrep.Request{Planned: masterIsUp, Force: want.force, WaitIsOver: c.syncWaitIsOver(m), Required: -1}
 	since := never
 	if attempt != nil && attempt.state >= stateSelectSlave {
+		// Proxies may acknowledge writes until the election, so earlier INFO can lack some.
 		since = attempt.electedAt
+		// Reuse the offset that promoteMember has found. One with a replID is from keepMaster and does not apply.
 		if attempt.sync.bounded && attempt.sync.replID == "" {
 			request.Required = attempt.sync.required
 		}
 	}
 	servers := c.syncServers(m, since)
-	// The configured server itself is a choice if it is not the working master, such as after a restart.
+	// The configured master is itself a candidate if it is no longer the record's master, such as after a restart.
 	needsReplica := want.to.Port != 0 || want.coordinated
 	servers[0].Promotable = !needsReplica && !m.sync.record.Intact(&servers[0]) && c.responds(m)
 	for k := 1; k < len(servers); k++ {
@@ -41,6 +44,7 @@ func (c *Core) decideSynchronously(d *decision, g *bestcopy.Group, want *failove
 	}
 	d.sync = m.sync.record.Decide(servers, request)
 
+	// Copy the result into the fields that the failover and the explanations read in both modes.
 	for k := 1; k < len(servers); k++ {
 		report := &d.Reports[k]
 		report.Candidate = servers[k].Candidate
@@ -63,9 +67,10 @@ func (c *Core) decideSynchronously(d *decision, g *bestcopy.Group, want *failove
 	}
 }
 
-// coldStartWaitIsOver reports whether i has had its data loaded for failover-timeout of this outage.
-// Time before that does not count, because hosts boot together however long the power was off.
-// An explicit wait-for-best-copy replaces this wait.
+// coldStartWaitIsOver reports whether i has had its data loaded for failover-timeout of this outage. After most
+// members have restarted (a cold start), that ends the wait for missing members, which may have newer data. Time
+// before the data was loaded does not count, because hosts boot together however long the power was off. An explicit
+// wait-for-best-copy replaces this wait.
 //
 // Rule: SY-11.
 func (c *Core) coldStartWaitIsOver(i *instance) bool {

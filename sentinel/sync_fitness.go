@@ -23,18 +23,19 @@ const (
 	noClientID = "9223372036854775807"
 )
 
-// fitness is what the tests have shown about a server process.
+// fitness holds the test results of one server process.
 type fitness struct {
 	testedOn LinkID
 	testedAt time.Duration
-	pending  int // replies that are due on testedOn
+	pending  int // tests in flight on the connection testedOn
 
-	killDenied    bool
-	barrierDenied bool   // tested only before SENTINEL SET turns the mode on
+	killDenied    bool   // its ACL denies CLIENT KILL, which each role change needs
+	barrierDenied bool   // its ACL denies WAIT or PUBLISH; tested only before SENTINEL SET turns the mode on
 	earlyFlush    string // its repl-diskless-load, if that deletes the data before a snapshot has arrived
 }
 
-// testServers repeats the tests that are due while the mode is on or set.
+// testServers tests each server on every new connection and every fitnessPeriod while the mode is on or set, because
+// ACLs and settings can change at run time.
 func (c *Core) testServers(m *master) {
 	if !m.wantsSync() || m.sdown {
 		return
@@ -54,7 +55,8 @@ func (m *master) eachServer(visit func(*instance)) {
 	}
 }
 
-// testServer sends the tests, and with barrier also the commands that a proxy needs.
+// testServer sends the tests to i, unless it is a cluster node or may receive only read-only queries. With barrier, it
+// also tests the commands with which a proxy confirms writes.
 func (c *Core) testServer(i *instance, barrier bool) {
 	isUnmanaged := i.isNode() || i.replica != nil && c.leavesAlone(i.replica)
 	if !i.reportedOnThisConnection() || i.link.full() || isUnmanaged {
@@ -80,6 +82,7 @@ func (c *Core) testServer(i *instance, barrier bool) {
 	}
 }
 
+// fitnessReply records the result of one test, and wakes each SENTINEL SET that waits for results.
 func (c *Core) fitnessReply(i *instance, kind sendKind, v resp.Value) {
 	f := &i.process.fitness
 	f.pending = max(0, f.pending-1)
@@ -87,7 +90,7 @@ func (c *Core) fitnessReply(i *instance, kind sendKind, v resp.Value) {
 	switch {
 	case kind == sendBarrierTest:
 		f.barrierDenied = f.barrierDenied || denied
-	case v.Kind == resp.Error && !denied: // a busy server shows nothing
+	case v.Kind == resp.Error && !denied: // an error such as BUSY proves nothing, so the previous result stays
 	case kind == sendKillTest:
 		f.killDenied = denied
 	default:
@@ -99,6 +102,8 @@ func (c *Core) fitnessReply(i *instance, kind sendKind, v resp.Value) {
 	}
 }
 
+// earlyFlush returns the value in a reply to CONFIG GET repl-diskless-load if it makes a replica delete its data
+// before the snapshot has arrived, or "".
 func earlyFlush(setting []resp.Value) string {
 	if len(setting) == 2 && syncrep.FlushesEarly(setting[1].Str) {
 		return problems.Printable(setting[1].Str)
@@ -106,7 +111,7 @@ func earlyFlush(setting []resp.Value) string {
 	return ""
 }
 
-// unfitServer returns the first server that fails a test and that counts, or nil.
+// unfitServer returns the first server that has failed a test and for which counts returns true, or nil.
 func (c *Core) unfitServer(m *master, counts func(*instance) bool) (unfit *diagnose.UnfitServer) {
 	m.eachServer(func(i *instance) {
 		f := &i.process.fitness
@@ -144,7 +149,8 @@ type pendingSet struct {
 	deadline      time.Duration
 }
 
-// postponeSet starts the tests if a request would turn the mode on, and reports whether it has.
+// postponeSet starts the tests and defers a SENTINEL SET that names sync-replicas while the mode is off. It reports
+// whether it has deferred the request; pendingSet.act then applies it and replies.
 func (c *Core) postponeSet(m *master, in Request) bool {
 	namesOption := slices.ContainsFunc(in.Args[3:], func(arg []byte) bool { return equalFold(string(arg), conf.SyncReplicasOption) })
 	if !namesOption || m.wantsSync() || m.shard != nil || len(c.pendingSets) >= preparationMost {
@@ -162,6 +168,8 @@ func (c *Core) postponeSet(m *master, in Request) bool {
 
 func (s *pendingSet) due(*Core) time.Duration { return s.deadline }
 
+// act applies the deferred request once the servers that are up have replied to all tests, or at the deadline. The
+// usual validation then refuses the setting if a test has failed.
 func (s *pendingSet) act(c *Core) {
 	testing := false
 	s.of.eachServer(func(i *instance) {
@@ -184,8 +192,8 @@ func (s *pendingSet) act(c *Core) {
 	c.applyOptions(s.of, nil, in)
 }
 
-// proxyRefusing takes SENTINEL LEASE <holder> <serial> REFUSING <master> <error>. The Sentinel cannot
-// test the login of a standalone proxy, so the proxy reports it.
+// proxyRefusing handles SENTINEL LEASE <holder> <serial> REFUSING <master> <error>, with which a proxy reports that
+// the master denies its login or commands. The Sentinel cannot test the login of a standalone proxy itself.
 func (c *Core) proxyRefusing(in Request) {
 	m := c.byName[string(in.Args[5])]
 	if m == nil {

@@ -15,7 +15,8 @@ import (
 //
 // Rule: SY-8.
 
-// refuseForgetMember says why SENTINEL FORGET must not remove r, or returns nil.
+// refuseForgetMember returns the reason why SENTINEL FORGET must not remove r, or nil. The members cannot change while
+// the master is down, and the master and k replicas must remain to acknowledge writes.
 //
 // Rule: SY-8.
 func (m *master) refuseForgetMember(r *replica) refusal.Reason {
@@ -30,7 +31,8 @@ func (m *master) refuseForgetMember(r *replica) refusal.Reason {
 	return nil
 }
 
-// forgetMember has the next record leave out the member at an address.
+// forgetMember marks the member at addr for removal from the next record, and clears the backoff so that the election
+// for that record can start immediately.
 func (m *master) forgetMember(addr replication.Addr) {
 	s := &m.sync
 	if s.isMember(addr) && !m.isForgotten(addr) {

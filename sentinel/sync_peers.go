@@ -11,29 +11,32 @@ import (
 	"gosentinel/sentinel/internal/diagnose"
 )
 
+// Sentinels share the record of synchronous mode (the number k of replicas that must acknowledge a write, and the
+// members) by exchanging notices. A notice and its reply both carry the sender's setting, record and latest vote.
+
 const (
 	noticePeriod = time.Second
-	// confirmationAge is for how long a peer's reply confirms the record.
+	// confirmationAge is how long a peer's reply confirms the record.
 	confirmationAge = 3 * time.Second
 )
 
-// peerSync is what a peer has said about synchronous mode.
+// peerSync is the state of the exchange of notices with one peer.
 type peerSync struct {
-	heard   bool
+	heard   bool // a notice has been received, so setting is valid
 	setting syncrep.Setting
-	request syncrep.Notice // its latest
-	reply   syncrep.Notice // its latest, to a request sent at askedAt
+	request syncrep.Notice // the latest notice that the peer has sent as a request
+	reply   syncrep.Notice // the peer's latest reply, to a request sent at askedAt
 	askedAt time.Duration
-	// refusal is its error on the connection refusedOn.
+	// refusal is the peer's error reply to the last notice, on the connection refusedOn.
 	refusal   string
 	refusedOn LinkID
 
 	sentAt time.Duration
-	sentOn LinkID // the connection on which a notice is unanswered, or 0
+	sentOn LinkID // the connection on which a notice is in flight, or 0
 	urgent bool   // the next notice does not wait for its period
 }
 
-// syncCommand is SENTINEL SYNC.
+// syncCommand handles SENTINEL SYNC <master>, which returns the status, and its NOTICE form, which peers send.
 //
 // Rule: SY-9, SY-14.
 func (c *Core) syncCommand(in Request) {
@@ -51,6 +54,7 @@ func (c *Core) syncCommand(in Request) {
 	}
 }
 
+// answerNotice applies a peer's notice and replies with this Sentinel's, so that one round trip updates both sides.
 func (c *Core) answerNotice(in Request, m *master) {
 	var words []string
 	for _, arg := range in.Args[4:min(len(in.Args), 4+syncrep.MaxNoticeWords)] {
@@ -61,7 +65,8 @@ func (c *Core) answerNotice(in Request, m *master) {
 		c.refuse(in.ID, "ERR Invalid argument for SENTINEL SYNC NOTICE: "+err.Error())
 		return
 	}
-	// An unknown Sentinel gets the record too. It must not act as if the mode were off.
+	// Only a known peer's notice is applied. An unknown Sentinel still gets the record in the reply,
+	// because it must not act as if the mode were off.
 	if p := m.findPeer(n.RunID); p != nil && p.counts() {
 		p.sync.request = n
 		c.hearNotice(p, &n)
@@ -87,25 +92,28 @@ func (m *master) syncSetting() syncrep.Setting {
 	return syncrep.Setting{Replicas: m.options.SyncReplicas, Lowered: m.sync.lowered}
 }
 
-// enforcesSync reports whether no proxy can count on this Sentinel for an asynchronous write.
+// enforcesSync reports whether the mode is on and every asynchronous lease of this Sentinel has expired. Until then, a
+// proxy may still acknowledge writes without waiting for replicas.
 func (c *Core) enforcesSync(m *master) bool {
 	return m.synchronous() && c.now.Mono >= m.sync.asyncUntil
 }
 
+// hearNotice applies a notice from p, whether request or reply. It adopts a newer record unless its epoch is
+// implausibly high, which could exhaust the epochs.
 func (c *Core) hearNotice(p *peer, n *syncrep.Notice) {
 	m := p.of
 	p.sync.heard, p.sync.setting = true, n.Setting
 	isNewer := n.Record.Epoch > m.sync.record.Epoch
 	if isNewer && !quorum.Absurd(c.epoch, quorum.Epoch(n.Record.Epoch)) {
 		record := n.Record
-		record.Members = slices.Clone(record.Members) // a recording cannot hold slices that share memory
+		record.Members = slices.Clone(record.Members) // a trace's snapshot cannot hold slices that share memory
 		c.adoptRecord(m, record)
 	}
 	c.acceptRepairs(m, n)
 	c.touch(&m.node)
 }
 
-// sendNotices exchanges the setting and the record with each peer that is due.
+// sendNotices sends a notice to each peer that is due, and schedules the next run of stepSync.
 //
 // Rule: SY-9.
 func (c *Core) sendNotices(m *master) {
@@ -135,6 +143,8 @@ func (c *Core) sendNotice(p *peer) {
 	c.sendNow(&p.link.cmd, pending{is: sendNotice, inst: &p.instance}, append([]string{"SENTINEL", "SYNC", p.of.name, "NOTICE"}, own.Words()...))
 }
 
+// noticeReply handles p's reply to a notice. It keeps an error, which can show that p does not support the mode. It
+// stores when the request was sent, because the reply is only known to be newer than that.
 func (c *Core) noticeReply(p *peer, v resp.Value, sent pending) {
 	m, s := p.of, &p.sync
 	s.sentOn, s.refusal = 0, ""
@@ -160,7 +170,9 @@ func (m *master) peerWantsSync() bool {
 	return slices.ContainsFunc(m.peers, func(p *peer) bool { return p.sync.setting.Replicas > 0 })
 }
 
-// syncTarget combines the Sentinels' settings.
+// syncTarget returns the k that the group should have, from the settings of the Sentinels that respond. The highest
+// setting applies, and syncrep.Target lowers k only with enough agreement, so that a partition cannot weaken the
+// guarantee.
 //
 // Rule: SY-1.
 func (c *Core) syncTarget(m *master) int {
@@ -176,12 +188,15 @@ func (c *Core) syncTarget(m *master) int {
 	}
 	voters := max(m.voters(), m.options.Quorum)
 	if c.now.Mono < c.discoveryEnd(m) {
-		voters = 2*len(settings) + 1 // a Sentinel that is still unknown may ask for the current k
+		// An undiscovered Sentinel may still require the current k. With this count, the known ones are no
+		// majority and cannot lower it.
+		voters = 2*len(settings) + 1
 	}
 	return syncrep.Target(m.sync.record.Replicas, settings, voters)
 }
 
-// lacksSync reports whether p is known to run a program without synchronous mode.
+// lacksSync reports whether p is known to run a program without synchronous mode: Redis Sentinel, or a gosentinel that
+// does not know SENTINEL SYNC. Only evidence from the current connection counts, because p may have been upgraded.
 func (p *peer) lacksSync() bool {
 	l := p.link
 	isOtherProgram := l.kindOn == l.cmd.id && l.kindError == "" && !l.isGosentinel
@@ -211,15 +226,18 @@ func (c *Core) describeUnsupportedPeer(m *master) *diagnose.UnsupportedPeer {
 	return &diagnose.UnsupportedPeer{Address: c.replicaName(p.addr), IsDenied: !p.lacksSync(), IsGosentinel: p.link.isGosentinel}
 }
 
-// mayVoteUnderRecord reports whether the candidate p, which may be nil, knows m's record.
+// mayVoteUnderRecord reports whether the candidate p, which may be nil, has shown for this candidacy a record at least
+// as new as m's. A leader with an older record would read the wrong members and could lose acknowledged writes.
 //
 // Rule: SY-7.
 func (m *master) mayVoteUnderRecord(p *peer, epoch quorum.Epoch) bool {
 	return !m.synchronous() || p != nil && p.sync.request.Earns(&m.sync.record, uint64(epoch))
 }
 
-// ensureRecordConfirmed reports whether a majority has confirmed m's record since a time. If not, it
-// asks the peers again.
+// ensureRecordConfirmed reports whether enough Sentinels for an election have confirmed m's record, in replies to
+// requests sent at or after since and within confirmationAge. It schedules an urgent notice to each peer that has been
+// sent none in that time. A vote in an unfinished election prevents a confirmation, because that election may replace
+// the record.
 //
 // Rule: SY-13.
 func (c *Core) ensureRecordConfirmed(m *master, since time.Duration) bool {
@@ -227,7 +245,7 @@ func (c *Core) ensureRecordConfirmed(m *master, since time.Duration) bool {
 		return false
 	}
 	since = max(since, c.now.Mono-confirmationAge)
-	confirmed := 1
+	confirmed := 1 // this Sentinel
 	for _, p := range m.peers {
 		switch s := &p.sync; {
 		case s.askedAt >= since && s.reply.Confirms(&m.sync.record) && p.counts():

@@ -19,7 +19,8 @@ type serverPriority struct {
 	priority int
 }
 
-// rememberPriorities keeps the master's entry, and renews those of the replicas.
+// rememberPriorities stores each replica's current priority, so that it is still known after that replica has been
+// promoted.
 func (m *master) rememberPriorities() {
 	for _, r := range m.replicas {
 		if r.hasConfiguredPriority() {
@@ -37,6 +38,8 @@ func (r *replica) hasConfiguredPriority() bool {
 	return r.info.Role == replication.Replica && isConfiguredPriority(r.info.Priority)
 }
 
+// setPriority stores the priority of the server at addr. Before it adds an entry, it drops those of servers that are
+// no longer monitored, which bounds the list.
 func (m *master) setPriority(addr replication.Addr, priority int) {
 	for k, known := range m.priorities {
 		if known.addr.Same(addr) {
@@ -48,6 +51,7 @@ func (m *master) setPriority(addr replication.Addr, priority int) {
 	m.priorities = append(slices.DeleteFunc(m.priorities, isGone), serverPriority{addr, priority})
 }
 
+// placement returns the criteria by which the operator ranks i as a master: candidate preference, priority and zone.
 func (c *Core) placement(i *instance) failback.Placement {
 	p := failback.Placement{Preference: preferenceRanks[c.candidacyOf(i)], Zone: c.zoneRank(i), IsPriorityUnknown: true}
 	if c.candidacyOf(i) == notPreferred {
@@ -61,6 +65,8 @@ func (c *Core) placement(i *instance) failback.Placement {
 	return p
 }
 
+// outranksMaster returns the criterion by which r ranks above its master, or "". isCertain is false if the master's
+// unknown priority could change the result.
 func (c *Core) outranksMaster(r *replica) (by string, isCertain bool) {
 	own := c.placement(&r.instance)
 	if own.IsPriorityUnknown {
@@ -76,7 +82,7 @@ func (c *Core) mayTakeOver(r *replica) bool {
 	return !r.sdown && r.info.LinkUp && isMember && r.hasConfiguredPriority() && c.mayJoin(&r.instance)
 }
 
-// bestPlaced returns the highest-ranked replica that a condition admits, or nil.
+// bestPlaced returns the highest-ranked replica for which admits returns true, or nil.
 func (c *Core) bestPlaced(m *master, admits func(*replica) bool) (best *replica) {
 	for _, r := range m.replicas {
 		if !admits(r) {

@@ -11,7 +11,9 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// This file finds the replicas that have rejected replicated commands (see syncrep.Rejections), and repairs them.
+// A replica acknowledges a replicated command even if it has rejected it, so its offset overstates its data. This
+// file finds such replicas (see syncrep.Rejections) and repairs them with a forced full sync. A full sync discards
+// the replica's data, so the Sentinels agree on one replica at a time.
 //
 // Rule: SY-19, SY-29.
 
@@ -21,11 +23,12 @@ const repairDelay = 3 * time.Second
 
 // repairPlan is this Sentinel's part in the next repair.
 type repairPlan struct {
-	runID   string        // of the replica that it selects; "" = none
-	startAt time.Duration // 0 = it does not lead that repair
+	runID   string        // the replica that this Sentinel has selected; "" = none
+	startAt time.Duration // when it starts the repair; 0 = it does not lead it
 }
 
-// infoCommand returns the poll of i. Synchronous mode needs the command statistics of a server with modules.
+// infoCommand returns the INFO command that polls i. In synchronous mode, a server with modules must also return its
+// command statistics, which distinguish harmless failures of module commands from rejections.
 func (i *instance) infoCommand() []string {
 	command := []string{i.link.word("INFO")}
 	if !i.of.wantsSync() || !i.process.doubt.rejections.Failures.NeedsCommandStats() {
@@ -34,19 +37,20 @@ func (i *instance) infoCommand() []string {
 	return append(command, replication.InfoWithCommandStats(i.process.version)...)
 }
 
-// observeRejections takes a replica's latest INFO.
+// observeRejections checks a replica's latest INFO for newly rejected commands.
 func (c *Core) observeRejections(r *replica) {
 	memory := &r.process.doubt.rejections
 	if memory.Observe(&r.info, r.infoText, c.isIncomplete(&r.instance)) {
 		c.markRejecting(r)
 	}
-	// A full sync may have repaired undated errors, so a member stays. Any other replica takes one before it joins.
+	// Errors from before the first INFO may predate the last full sync, so a member stays in the record.
+	// Any other replica takes a full sync before it joins.
 	if memory.IsUndated() && !r.of.sync.record.HasProcess(r.info.RunID) {
 		c.setIncomplete(&r.instance, true)
 	}
 }
 
-// observeMasterFailures takes the latest INFO of the server that m's configuration names.
+// observeMasterFailures records the failed commands in the master's latest INFO, and compares the replicas with them.
 func (c *Core) observeMasterFailures(m *master) {
 	if !m.wantsSync() || m.info.Loading || m.info.Role != replication.Master {
 		return
@@ -55,8 +59,9 @@ func (c *Core) observeMasterFailures(m *master) {
 	c.findLoneFailures(m)
 }
 
-// findLoneFailures marks each replica on which a module command has failed that the master or a
-// member has executed. The last INFO of a server that is down still counts.
+// findLoneFailures marks as rejecting each replica on which a module command has failed although the master or a
+// member executed it. A module may replicate a command that fails on every server, which is harmless, so only this
+// comparison shows a loss. The last INFO of a server that is down still counts.
 func (c *Core) findLoneFailures(m *master) {
 	witnesses := []*syncrep.Failures{&m.process.doubt.rejections.Failures}
 	for _, r := range m.replicas {
@@ -76,6 +81,8 @@ func (c *Core) findLoneFailures(m *master) {
 	}
 }
 
+// markRejecting records that r lacks a replicated command. A full sync that began earlier no longer counts as its
+// repair.
 func (c *Core) markRejecting(r *replica) {
 	if !r.isRejecting() {
 		c.logLine(event.LevelWarning, r.describe(c)+" "+syncrep.Rejecting.Describe()+", so it is not a valid copy until it has taken a full sync. Its log names the commands")
@@ -122,7 +129,8 @@ func (c *Core) repairRejecting(m *master) {
 	c.forceFullSync(r, syncrep.Rejecting.Describe()+". If it rejects more, the next one waits at least "+status.Lasting(backoff.Start(now)))
 }
 
-// planRepair returns the replica that should take a full sync, or nil. It also notes which replicas have stopped the group.
+// planRepair returns the replica that should take a full sync, or nil. It also sets StoppedGroup on the rejecting
+// replicas if too few others remain to acknowledge writes; that makes their repair due.
 func (c *Core) planRepair(m *master) *replica {
 	if !slices.ContainsFunc(m.replicas, (*replica).isRejecting) || !c.mayForceFullSync(m) {
 		return nil
@@ -143,6 +151,8 @@ func (c *Core) planRepair(m *master) *replica {
 	return m.replicas[k-1]
 }
 
+// leadsRepair reports whether this Sentinel performs the selected repair: enough Sentinels for an election have
+// recently selected the same replica, and this one has the lowest run ID among them.
 func (c *Core) leadsRepair(m *master) bool {
 	var recent []syncrep.Notice
 	for _, p := range m.peers {
@@ -154,8 +164,8 @@ func (c *Core) leadsRepair(m *master) bool {
 	return own.LeadsRepair(recent, quorum.Need(m.voters(), m.options.Quorum))
 }
 
-// repairedReplicas lists the repairs for the peers. A short full sync falls between their polls,
-// and it does not reset the counter.
+// repairedReplicas lists the finished repairs for this Sentinel's notices. Peers may not detect them otherwise,
+// because a short full sync falls between their polls and does not reset the replica's error counter.
 func (m *master) repairedReplicas() (list []syncrep.Repaired) {
 	for _, r := range m.replicas {
 		memory := &r.process.doubt.rejections
@@ -166,10 +176,10 @@ func (m *master) repairedReplicas() (list []syncrep.Repaired) {
 	return list
 }
 
-// acceptRepairs takes what a peer knows about repairs.
+// acceptRepairs applies the selected and the finished repairs in a peer's notice.
 func (c *Core) acceptRepairs(m *master, n *syncrep.Notice) {
 	for _, r := range m.replicas {
-		// After a restart, this Sentinel no longer knows which replicas had stopped the group.
+		// The peer's selection shows that r had stopped the group, which this Sentinel forgets in a restart.
 		if r.isRejecting() && n.Repair == r.info.RunID {
 			r.process.doubt.rejections.StoppedGroup = true
 		}

@@ -10,10 +10,11 @@ import (
 	"gosentinel/sentinel/event"
 )
 
-// A replica's offset can overstate its data in two ways that only its past shows.
+// A replica's offset can overstate its data in two ways that only its history shows.
 //
-// One that is older than its master skips the commands that it does not know. After its upgrade it
-// continues from its snapshot with a partial sync, and looks complete. It must take a full sync first.
+// A replica with an older version than its master skips the commands that it does not know. After its upgrade it
+// continues with a partial sync and looks complete. It is therefore marked incomplete, and must take a full sync
+// before it can become a member of the synchronous group.
 //
 // After a full sync, the append-only file has the previous data until its rewrite ends.
 //
@@ -33,13 +34,15 @@ type copyDoubt struct {
 
 	fullSyncs syncrep.FullSyncs
 
-	// stayedOut says that it has been outside the group since this Sentinel began to exclude it. If it
-	// is a member again, a peer has other settings, and removing it would repeat indefinitely.
+	// stayedOut means that the replica has been outside the group since this Sentinel's settings began to exclude
+	// it. If it is a member again, a peer has other settings, and the two would remove and add it indefinitely.
 	stayedOut bool
 
 	rejections syncrep.Rejections
 }
 
+// isIncomplete reports whether i is marked as possibly lacking commands. The mark is saved by address, so it survives
+// restarts of the server and of this Sentinel.
 func (c *Core) isIncomplete(i *instance) bool {
 	incomplete := i.of.copies.history.Incomplete
 	return len(incomplete) > 0 && slices.Contains(incomplete, c.replicaName(i.addr))
@@ -54,7 +57,7 @@ func (c *Core) setIncomplete(i *instance, incomplete bool) {
 	}
 }
 
-// observeDoubts takes a replica's latest INFO.
+// observeDoubts checks a replica's latest INFO for signs that it lacks commands, and for a full sync that repairs it.
 func (c *Core) observeDoubts(r *replica) {
 	m, in, doubt := r.of, &r.info, &r.process.doubt
 	if m.wantsSync() {
@@ -75,7 +78,7 @@ func (c *Core) observeDoubts(r *replica) {
 	source := m.followedBy(r)
 	follows := r.followsAddr(m.addr) || in.ReplID == m.sync.record.ReplID
 	skips := follows && !in.Version.CanFollow(m.process.version)
-	copiesGaps := in.Syncing && source != nil && c.isIncomplete(&source.instance)
+	copiesGaps := in.Syncing && source != nil && c.isIncomplete(&source.instance) // a full sync from an incomplete replica
 	switch {
 	case skips || copiesGaps:
 		c.setIncomplete(&r.instance, true)
@@ -86,7 +89,7 @@ func (c *Core) observeDoubts(r *replica) {
 	}
 }
 
-// acceptFullSync ends the doubt about a replica that has finished a full sync.
+// acceptFullSync clears the incomplete mark of a replica that has finished a full sync.
 func (c *Core) acceptFullSync(r *replica) {
 	doubt := &r.process.doubt
 	if r.isRejecting() {
@@ -98,8 +101,8 @@ func (c *Core) acceptFullSync(r *replica) {
 	c.setIncomplete(&r.instance, false)
 }
 
-// acceptJoined ends the doubt about each process that joins with the next record. The Sentinel that
-// proposed it has forced the full sync.
+// acceptJoined clears the incomplete mark of each process that joins with the next record. The Sentinel that proposed
+// the record admits a replica only after its full sync, which this Sentinel may have missed.
 func (c *Core) acceptJoined(m *master, next *syncrep.Record) {
 	for _, member := range next.Members {
 		i := m.instanceAt(m.sync.addrOf(member))
@@ -109,7 +112,8 @@ func (c *Core) acceptJoined(m *master, next *syncrep.Record) {
 	}
 }
 
-// resyncUpgraded forces the full sync of each replica that lacks only that to join.
+// resyncUpgraded forces a full sync of each incomplete replica that could otherwise join. The Sentinels act
+// resyncStagger apart in the order of their run IDs, so normally only the first one has to.
 func (c *Core) resyncUpgraded(m *master) {
 	for _, r := range m.replicas {
 		doubt := &r.process.doubt
@@ -127,7 +131,8 @@ func (c *Core) resyncUpgraded(m *master) {
 	}
 }
 
-// forceFullSync needs ensureSafeToRepoint. why completes a sentence about r.
+// forceFullSync makes r discard its data and copy the master's. The caller must have checked ensureSafeToRepoint. why
+// completes the log line's sentence about r.
 func (c *Core) forceFullSync(r *replica, why string) {
 	m := r.of
 	c.logLine(event.LevelNotice, "Forcing a full sync of "+r.describe(c)+", which "+why)
@@ -143,6 +148,7 @@ func (c *Core) hasSteadyMaster(m *master) bool {
 	return m.failover.state == stateNone && !m.sdown && !c.tilt
 }
 
+// needsResync reports whether only the incomplete mark keeps r from joining, so that a full sync is worth its cost.
 func (c *Core) needsResync(r *replica) bool {
 	m, in := r.of, &r.info
 	if !m.synchronous() || !c.isIncomplete(&r.instance) || !r.reportedOnThisConnection() {
@@ -167,6 +173,8 @@ func (c *Core) lowerRunIDs(m *master) (n int) {
 	return n
 }
 
+// resyncReply handles the reply to forceFullSync. On success it records the time, so that observeDoubts accepts only
+// later INFO as proof that the full sync has finished.
 func (c *Core) resyncReply(i *instance, v resp.Value) {
 	refused := roleChangeError(v)
 	if refused != "" {

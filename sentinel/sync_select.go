@@ -13,33 +13,36 @@ import (
 	"gosentinel/sentinel/internal/diagnose"
 )
 
-// The leader's part of synchronous mode. Proxies acknowledge nothing from the election on (P-23),
-// so every decision here uses only INFO that was requested after it.
+// In synchronous mode, proxies acknowledge a write only after k member replicas have it. The record
+// (syncrep.Record) holds k and the member processes, the master first. Only an election changes it.
+//
+// This file is the elected leader's part. Votes wait for the proxies' leases to end, so no write is acknowledged after
+// the election. Every decision here therefore uses only INFO that was requested after it.
 
-// syncAttempt is what a leader has found out. The zero value is nothing.
+// syncAttempt is the leader's state during one attempt. Each attempt starts with the zero value.
 type syncAttempt struct {
-	// required is the lowest offset found to cover every acknowledged write, if bounded. Clients
-	// that bypass the proxies keep moving the offsets, so it is kept.
+	// required is the lowest offset found to cover every acknowledged write, if bounded is set. It is not
+	// recomputed, because clients that bypass the proxies keep raising the offsets and no replica might catch up.
 	required int64
 	bounded  bool
 	replID   string // of the master that reported required, when the master is kept
 	nextPoll time.Duration
 
-	// disconnectedOn is the connection on which the master was sent CLIENT KILL, at disconnectedAt (SY-17).
+	// disconnectedOn is the connection on which the master was sent CLIENT KILL, at disconnectedAt.
 	disconnectedOn LinkID
 	disconnectedAt time.Duration
 
-	detachedAt time.Duration // when the first replica's stream was stopped (SY-20); 0 = none was
+	detachedAt time.Duration // when levelReplicas began to wait; 0 = it has not
 
-	basis     syncrep.Basis
-	selection syncrep.Selection
-	// restoring says that the server which the configuration names was sent the promotion, at restoredAt.
+	basis     syncrep.Basis     // why the chosen server may be promoted
+	selection syncrep.Selection // its process and data when it was chosen
+	// restoring means that the promotion was sent to the configured master itself, at restoredAt.
 	restoring  bool
 	restoredAt time.Duration
 }
 
-// usesSyncRules reports whether selectSynchronously decides m's attempt. Until the mode is on,
-// a master that is down is replaced as usual.
+// usesSyncRules reports whether selectSynchronously decides m's attempt: the mode is on, or the attempt is to turn it
+// on. Until the mode is on, a master that is down is replaced as usual.
 func (m *master) usesSyncRules() bool {
 	if m.synchronous() {
 		return true
@@ -48,15 +51,16 @@ func (m *master) usesSyncRules() bool {
 	return m.sync.target > 0 && keepsMaster && !m.sdown
 }
 
-// selectSynchronously keeps the master under a new record, or promotes a server that has every
-// acknowledged write.
+// selectSynchronously runs one step of the leader's selection. It keeps the master under a new record, or promotes a
+// server that has every acknowledged write. While neither is possible, it polls the members, and it aborts the attempt
+// when the time for the selection has passed.
 //
 // Rule: SY-5, SY-8, G-54.
 func (c *Core) selectSynchronously(m *master) {
 	f := &m.failover
 	servers := c.syncServers(m, f.electedAt)
 	late := c.now.Mono >= c.selectEnd(m)
-	// This leader was not elected to replace the master, and its own path can fail within the selection.
+	// A leader that was elected to keep the master must not replace it only because its own connection has failed.
 	lacksQuorum := f.kind == ofDispute && m.isUnreachableOnlyHere()
 	prefersMaster := !f.kind.isManual() && (!m.sdown || lacksQuorum) && !f.sentOne
 	switch {
@@ -84,7 +88,7 @@ func (c *Core) selectSynchronously(m *master) {
 	c.noGoodReplica(m)
 }
 
-// awaitsMembers reports whether a connected member has yet to reply. It may be the preferred one.
+// awaitsMembers reports whether a reachable member replica has yet to reply. It may be the best candidate.
 func (c *Core) awaitsMembers(m *master, servers []syncrep.Server) bool {
 	for k, r := range m.replicas {
 		reachable := (r.connected() || r.reconnecting()) && !r.sdown
@@ -95,30 +99,32 @@ func (c *Core) awaitsMembers(m *master, servers []syncrep.Server) bool {
 	return false
 }
 
-// pollMembers asks for INFO faster than an ordinary selection does, because writers are waiting.
+// pollMembers requests INFO more often than an ordinary selection does, because writes are paused meanwhile.
 func (c *Core) pollMembers(m *master) {
 	f := &m.failover
 	if c.now.Mono < f.sync.nextPoll {
 		return
 	}
-	if f.sync.nextPoll != 0 { // the election has just asked
+	if f.sync.nextPoll != 0 { // on the first call, the election has just requested INFO
 		m.eachInstance(c.askAnew)
 	}
 	f.sync.nextPoll = c.now.Mono + replication.HandoverPoll(c.now.Mono-f.stateSince)
 }
 
-// keepMaster ends an election with a new record under the same master. If the replicas do not
-// catch up in time, the record stays as it was, which is always safe.
+// keepMaster ends an election with a new record under the same master. It first waits until k replicas of the new
+// record have the master's offset, so that no acknowledged write loses its copies. If they have not when the selection
+// ends (late), it repeats the old record in the new epoch, which is always safe.
 //
 // Rule: SY-8.
 func (c *Core) keepMaster(m *master, servers []syncrep.Server, late bool) {
 	s, a := &m.sync, &m.failover.sync
+	// The master's first offset after the election covers every acknowledged write.
 	if in := servers[0].Info; !a.bounded || a.replID != in.ReplID {
 		a.required, a.bounded, a.replID = in.MasterOffset, true, in.ReplID
 	}
 	next := c.proposeRecord(m, servers)
 	if s.target > 0 && c.unsupportedSyncPeer(m) != nil {
-		next = s.record
+		next = s.record // that peer would ignore a new record
 	}
 	unchanged := next.SameContent(&s.record)
 	ready := !unchanged && next.Covered(servers, a.required) && !c.awaitsAnyReplica(m, servers)
@@ -127,11 +133,13 @@ func (c *Core) keepMaster(m *master, servers []syncrep.Server, late bool) {
 	}
 	switch {
 	case unchanged && !(s.changeNeeded && c.awaitsAnyReplica(m, servers)):
+		// There is nothing to change, and no pending reply could alter that.
 	case ready:
 		s.failures = 0
 	case !late && (unchanged || s.changeNeeded):
-		return
+		return // wait for replies, or for the replicas to catch up
 	default:
+		// The change has failed. Repeat the old record and back off, because each attempt pauses writes.
 		next = s.record
 		s.retryAt = c.now.Mono + min(syncRetry<<min(s.failures, 8), maxSyncBackoff)
 		s.failures++
@@ -149,8 +157,9 @@ func (c *Core) keepMaster(m *master, servers []syncrep.Server, late bool) {
 	c.adoptRecord(m, next)
 }
 
-// disconnectProxies closes the master's client connections before the first record, and reports
-// whether that is done. A proxy that cannot reach the Sentinels has no other sign of the change.
+// disconnectProxies closes the master's client connections before the first record, and reports whether the master has
+// replied to a later INFO, which shows that it has processed the command. A proxy that cannot reach the Sentinels has
+// no other sign that the mode has changed.
 //
 // Rule: SY-17.
 func (c *Core) disconnectProxies(m *master) bool {
@@ -162,7 +171,8 @@ func (c *Core) disconnectProxies(m *master) bool {
 	return m.infoSentAt > a.disconnectedAt
 }
 
-// awaitsAnyReplica reports whether a replica may still reply in time to join with the others.
+// awaitsAnyReplica reports whether a connected replica, member or not, may still reply in time to be part of the new
+// record. Waiting for it saves another election.
 func (c *Core) awaitsAnyReplica(m *master, servers []syncrep.Server) bool {
 	for k, r := range m.replicas {
 		end := m.failover.someEnd()
@@ -187,7 +197,9 @@ func (c *Core) logMemberChanges(m *master, next *syncrep.Record) {
 	}
 }
 
-// promoteMember promotes the chosen server, if there is one.
+// promoteMember promotes the server that the decision has chosen, or returns so that a later step can try again. late
+// means that the time for the selection has passed, which ends the optional waits. The chosen server can be the
+// configured master after a restart; finishRestore then completes the attempt.
 //
 // Rule: SY-5, SY-11, SY-12.
 func (c *Core) promoteMember(m *master, servers []syncrep.Server, late bool) {
@@ -197,7 +209,7 @@ func (c *Core) promoteMember(m *master, servers []syncrep.Server, late bool) {
 	if !c.syncCanPromote(d) || d.sync.Basis == syncrep.CatchingUp || c.maintenanceForbids(m, d) {
 		return
 	}
-	// A reply that is still due can make the risk unnecessary.
+	// A reply that is still in flight may allow a choice without any risk of data loss.
 	risky := d.sync.Basis != syncrep.Complete
 	if risky && !late && c.awaitsSyncReply(m, servers) {
 		return
@@ -227,8 +239,9 @@ func (c *Core) promoteMember(m *master, servers []syncrep.Server, late bool) {
 // short compared with the full sync that it prevents.
 const levelLimit = time.Second
 
-// levelReplicas detaches the other member replicas, and reports whether the promotion must wait
-// until the chosen one has all that they have. A running master keeps sending expiries and hellos.
+// levelReplicas detaches the other member replicas from the old master, and reports whether the promotion must wait
+// until the chosen one has caught up with them. A replica that is ahead of the new master would need a full sync, and
+// a running master keeps replicating expiries and hellos even without clients.
 //
 // Rule: SY-20.
 func (c *Core) levelReplicas(m *master, d *decision, servers []syncrep.Server) bool {
@@ -236,7 +249,7 @@ func (c *Core) levelReplicas(m *master, d *decision, servers []syncrep.Server) b
 	if m.failover.kind.coordinates() {
 		return false // the master stops its stream itself
 	}
-	// While the master sends its stream, a member that is slow to reply may be receiving it too.
+	// While the chosen replica still has a link, a member that has not replied may be receiving the stream too.
 	mayStream := d.chosen().info.LinkUp && c.awaitsMembers(m, servers)
 	if len(d.sync.Streaming) == 0 && !d.sync.Trails && !mayStream {
 		return false
@@ -252,6 +265,8 @@ func (c *Core) levelReplicas(m *master, d *decision, servers []syncrep.Server) b
 	return c.now.Mono < a.detachedAt+levelLimit
 }
 
+// awaitsSyncReply reports whether a reply is pending that could change the decision: the INFO of a responding master
+// or a member, or the result of askDurability.
 func (c *Core) awaitsSyncReply(m *master, servers []syncrep.Server) bool {
 	switch {
 	case servers[0].Info == nil && c.responds(m):
@@ -262,7 +277,8 @@ func (c *Core) awaitsSyncReply(m *master, servers []syncrep.Server) bool {
 	return c.awaitsMembers(m, servers)
 }
 
-// syncCanPromote applies min-good-replicas to a decision. It does not hold back a recovery from restarts.
+// syncCanPromote reports whether d has chosen a server that may be promoted. min-good-replicas applies only to an
+// ordinary promotion of a replica, so that it cannot block a recovery from restarts.
 func (c *Core) syncCanPromote(d *decision) bool {
 	if d.replica() != nil && d.sync.Basis == syncrep.Complete {
 		return c.enoughGood(d.m)
@@ -277,7 +293,8 @@ func (c *Core) syncWaitIsOver(m *master) bool {
 	return m.sdown && c.now.Mono-m.sdownSince >= m.bestCopyWait()
 }
 
-// syncMaySucceed reports whether an election for m can achieve anything, by the latest INFO.
+// syncMaySucceed reports whether, by the latest INFO, an election could keep the master or promote a member. No
+// election starts otherwise, because it could only fail.
 func (c *Core) syncMaySucceed(m *master) bool {
 	if m.mayKeepMaster(&c.syncServers(m, never)[0]) {
 		return true
@@ -291,6 +308,7 @@ func (c *Core) syncMaySucceed(m *master) bool {
 	return d.sync.Required >= 0 && slices.ContainsFunc(m.replicas, hasStaleInfo)
 }
 
+// logSyncChoice logs a promotion that does not rest on the members' offsets, and records its risk of data loss.
 func (c *Core) logSyncChoice(m *master, d *decision) {
 	f, chosen := &m.failover, d.chosen()
 	p := diagnose.SyncPromotion{
@@ -313,28 +331,31 @@ func (c *Core) logSyncChoice(m *master, d *decision) {
 	}
 }
 
-// verifyPromotion checks the INFO that shows the chosen server as a master.
+// verifyPromotion reports whether i, whose INFO now shows role:master, is still the selected process with the selected
+// data. It may have restarted or begun a full sync between the selection and the promotion.
 //
 // Rule: SY-6.
 func (c *Core) verifyPromotion(m *master, i *instance) bool {
 	kept := m.failover.sync.selection.Kept(&i.info)
 	if !kept && i.info.Empty {
-		m.sync.emptiedRunID = i.info.RunID // as a master, its INFO no longer shows that
+		m.sync.emptiedRunID = i.info.RunID // once it is a master, its INFO does not show that it lost its data
 	}
 	return kept
 }
 
-// recordPromotion gives the new config epoch its record.
+// recordPromotion adopts the record of the new config epoch, with i as its master. The record inherits the required
+// offset, so that members which still have the previous replication ID count in the next failover.
 //
 // Rule: SY-6.
 func (c *Core) recordPromotion(m *master, i *instance, a syncAttempt) {
 	if a.basis != syncrep.Complete {
-		a.required = -1
+		a.required = -1 // the new master may lack writes, so the previous history must not count as valid
 	}
 	c.adoptRecord(m, m.sync.record.Promoted(uint64(m.configEpoch), &syncrep.Server{Addr: m.sync.recordedAddr(i.addr), Info: &i.info}, a.required))
 }
 
-// finishRestore ends an attempt that promoted the server which the configuration already names.
+// finishRestore ends an attempt that promoted the configured master itself, once INFO requested after the promotion
+// confirms it. The address stays the same, so only the epoch and the record change.
 func (c *Core) finishRestore(m *master) {
 	a := m.failover.sync
 	isInfoCurrent := m.reportedOnThisConnection() && m.infoSentAt >= a.restoredAt
@@ -349,8 +370,9 @@ func (c *Core) finishRestore(m *master) {
 	m.election.outageOver()
 }
 
-// askDurability finds out whether a restarted master's append-only file has every write. The
-// record's master is still monitored as a replica if its promotion was never announced.
+// askDurability queries the appendfsync settings of the record's master after it has restarted. With appendfsync
+// always, its append-only file has every acknowledged write, so it can remain the master. The server is looked up by
+// address, because it is still monitored as a replica if its promotion was never announced.
 //
 // Rule: SY-10.
 func (c *Core) askDurability(m *master) {
@@ -372,10 +394,11 @@ func (c *Core) askDurability(m *master) {
 	c.sendNow(&i.link.cmd, pending{is: sendDurability, inst: i}, []string{m.rename("CONFIG"), "GET", "*appendfsync*"})
 }
 
+// durabilityReply records the queried process as durable if it syncs every write to disk, even during a rewrite.
 func (c *Core) durabilityReply(i *instance, v resp.Value) {
 	m := i.of
 	if i.link.cmd.id != m.sync.askedOn {
-		return // another server has been asked since
+		return // a later query has replaced this one
 	}
 	m.sync.asking = false
 	c.touch(&m.node)

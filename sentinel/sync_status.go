@@ -15,6 +15,10 @@ import (
 	"gosentinel/sentinel/status"
 )
 
+// In synchronous mode, proxies acknowledge a write only after k member replicas have it. The record
+// (syncrep.Record) holds k and the member processes, the master first. Only an election changes it.
+// This file reports the state of the mode, and decides when it prevents a lease, without which a proxy sends no writes.
+
 // syncSettleTime is how long after a new record the master's INFO may still lack its members.
 const syncSettleTime = 2 * syncRetry
 
@@ -36,7 +40,7 @@ func (c *Core) syncStatus(m *master) status.SyncStatus {
 	s.Replicas, s.Quorum, s.Epoch, s.Members = record.Replicas, record.Quorum(), record.Epoch, members.List()
 	blockage := c.syncBlockage(m, servers)
 	// The replicas connect to a new master within moments, but its INFO is read only once a second.
-	isNewRecord := m.sync.recordAt > m.monitoredSince // unlike one that was loaded at the start
+	isNewRecord := m.sync.recordAt > m.monitoredSince // a record loaded at startup does not count
 	if blockage.IsFromInfo() && isNewRecord && c.now.Mono < m.sync.recordAt+syncSettleTime {
 		s.State, s.Reason, s.IsSettling = status.SyncActivating, diagnose.SyncSettling, true
 		return s
@@ -55,7 +59,8 @@ func (c *Core) syncStatus(m *master) status.SyncStatus {
 	return s
 }
 
-// syncRisk says what is wrong with the members of a group that accepts writes, or returns "".
+// syncRisk describes the worst problem among the members of a group that accepts writes, or returns "". isOnlySpare
+// means that the only problem is the loss of a spare member.
 func (c *Core) syncRisk(m *master, members diagnose.SyncMembers, listed []status.SyncMember) (risk string, isOnlySpare bool) {
 	risks := diagnose.SyncRisks{Members: members, MasterInfo: &m.info, Unfit: c.unfitServer(m, func(i *instance) bool { return m.sync.isMember(i.addr) })}
 	isNeverPromoted := func(r *replica) bool { return members.Record.HasProcess(r.runID) && c.candidacy(r) == notPreferred }
@@ -68,6 +73,8 @@ func (c *Core) syncRisk(m *master, members diagnose.SyncMembers, listed []status
 	return risks.Worst()
 }
 
+// enforcingSentinels counts the Sentinels that have the record and no asynchronous lease. The guarantee holds only
+// once they are a majority, because a proxy can then no longer obtain an asynchronous lease.
 func (c *Core) enforcingSentinels(m *master) (n int) {
 	if c.enforcesSync(m) {
 		n++
@@ -80,7 +87,8 @@ func (c *Core) enforcingSentinels(m *master) (n int) {
 	return n
 }
 
-// syncWithheld returns the reason why the mode keeps this Sentinel from granting leases.
+// syncWithheld returns the reason why the mode keeps this Sentinel from granting leases. In each case, a write that a
+// proxy acknowledged could be lost. It runs for every lease request, so it builds no text.
 //
 // Rule: SY-1, SY-7.
 func (c *Core) syncWithheld(m *master) syncrep.Withheld {
@@ -135,6 +143,7 @@ func (c *Core) syncBlockage(m *master, servers []syncrep.Server) syncrep.Blockag
 	})
 }
 
+// describeBlockage gathers the facts that explain a blockage, and returns the explanation.
 func (c *Core) describeBlockage(m *master, blockage syncrep.Blockage) diagnose.SyncWait {
 	g := diagnose.BlockedGroup{Blockage: blockage, Electorate: c.electorate(m), Online: m.sync.record.Online(&m.info), Replicas: m.sync.record.Replicas}
 	switch blockage {
@@ -147,7 +156,8 @@ func (c *Core) describeBlockage(m *master, blockage syncrep.Blockage) diagnose.S
 	return g.Wait()
 }
 
-// syncFailoverBlocked says what a failover is waiting for.
+// syncFailoverBlocked explains why no member can be promoted. It returns the zero value if one can, or if the mode is
+// off.
 //
 // Rule: SY-5.
 func (c *Core) syncFailoverBlocked(m *master) diagnose.SyncWait {
@@ -179,8 +189,8 @@ func (d *decision) syncMembers() diagnose.SyncMembers {
 	return diagnose.SyncMembers{Record: &d.m.sync.record, Assessment: d.sync.Assessment}
 }
 
-// logSyncStatus logs each change of the state. It skips the moments in which an election or a
-// new master's replicas are on their way.
+// logSyncStatus logs each change of the state. It skips the short blockage that is normal after a new record, a vote
+// or the start of SDOWN, so that an ordinary failover logs no false alarm.
 func (c *Core) logSyncStatus(m *master) {
 	isNewRecord := c.now.Mono < m.sync.recordAt+syncSettleTime
 	isNewElection := m.ballot.Unfinished(m.configEpoch) && c.now.Mono < m.ballot.CastAt()+syncRetry
@@ -204,8 +214,9 @@ func (c *Core) logSyncStatus(m *master) {
 	c.logLine(level, entry.Line(m.name))
 }
 
-// syncLeaseFields are the fields that a lease reply has in synchronous mode: the record under
-// which the lease is granted, and the reason if there is none.
+// syncLeaseFields returns the two fields that a lease reply has in synchronous mode. The first is the record under
+// which the lease is granted, so that the proxy waits for the members that a leader will read. The second explains a
+// refusal.
 //
 // Rule: SY-3, SY-7.
 func (c *Core) syncLeaseFields(m *master, why refusal.Reason) []resp.Value {
@@ -246,7 +257,8 @@ func (c *Core) logOldProxy(m *master) {
 	c.complain(m.link, problems.OldProxy, m.name, "is in synchronous mode, so a proxy of an older version gets no write lease. Upgrade the proxy")
 }
 
-// isPartitionedFromMaster reports whether a peer still reaches a master that does not respond to this Sentinel.
+// isPartitionedFromMaster reports whether a peer still reaches a master that does not respond to this Sentinel. Only a
+// peer's reply from well after the start of SDOWN counts, because the peer may just detect the failure later.
 func (c *Core) isPartitionedFromMaster(m *master) bool {
 	// Sentinels notice a dead master up to one PING period apart, which is at most a second.
 	const detectionSpread = 2 * time.Second

@@ -52,7 +52,7 @@ func TestDurabilityOfUnannouncedMasterIsQueried(t *testing.T) {
 	require.Equal(t, "restarted", m.sync.askedRunID)
 }
 
-// The mode decides how soon the master is dialled again.
+// The delay before reconnecting to the master depends on the mode.
 //
 // Rule: SY-2.
 func TestNewRecordReschedulesTheMasterLink(t *testing.T) {
