@@ -59,8 +59,8 @@ func (p *peer) ackedMaintenance() bool {
 
 // maintenanceDelivery returns the delivery of the current maintenance state to p, or nil.
 func (p *peer) maintenanceDelivery() *delivery {
-	d, said := p.link.deliveries.maintenance[p.of.familyName()], &p.of.options.Maintenance
-	if d == nil || d.Stamp != said.Stamp || d.RunID != said.By {
+	d, state := p.link.deliveries.maintenance[p.of.familyName()], &p.of.options.Maintenance
+	if d == nil || d.Stamp != state.Stamp || d.RunID != state.By {
 		return nil
 	}
 	return d
@@ -73,13 +73,13 @@ func (c *Core) trackMaintenance(p *peer) *delivery {
 		return d
 	}
 	m, out := p.of, &p.link.deliveries
-	said, kind, word := &m.options.Maintenance, forwarding.MaintenanceOff, "OFF"
+	state, kind, word := &m.options.Maintenance, forwarding.MaintenanceOff, "OFF"
 	if c.inMaintenance(m) {
 		kind, word = forwarding.MaintenanceOn, "ON"
 	}
 	d := &delivery{Delivery: forwarding.Delivery{SentAt: c.now.Mono, Command: forwarding.Command{
 		Kind: kind, Words: []string{"MAINTENANCE", m.familyName(), word},
-		Expires: m.maintained, Stamp: said.Stamp, RunID: said.By,
+		Expires: m.maintained, Stamp: state.Stamp, RunID: state.By,
 	}}}
 	out.putMaintenance(m.familyName(), d)
 	return d
@@ -100,45 +100,37 @@ func (c *Core) maintenanceCommand(in Request) {
 	if len(masters) > 1 { // one shard stands for all of its cluster
 		masters = slices.DeleteFunc(slices.Clone(masters), func(m *master) bool { return !m.leadsFamily() })
 	}
-	words := in.Args[3:]
-	word := ""
-	if len(words) > 0 {
-		word = strings.ToUpper(string(words[0]))
-	}
-	force := len(words) == 3 && equalFold(string(words[2]), "FORCE")
+	args := cmdargs.ParseMaintenance(in.Args[3:], forwarding.MaxMaintenance)
 	switch {
-	case word == "" && len(masters) == 1 && string(in.Args[2]) != "*":
+	case args.Action == cmdargs.MaintenanceStatus && len(masters) == 1 && string(in.Args[2]) != "*":
 		c.showMaintenance(in.ID, masters[0])
-	case word == "ON" && (len(words) == 2 || force):
-		c.beginMaintenance(in.ID, masters, words[1], force)
-	case word == "OFF" && len(words) == 1:
+	case args.Action == cmdargs.MaintenanceOn && args.HasBadValue:
+		c.refuse(in.ID, "ERR Invalid argument '"+cmdargs.Echo(string(in.Args[4]))+"' for SENTINEL MAINTENANCE")
+	case args.Action == cmdargs.MaintenanceOn:
+		c.beginMaintenance(in.ID, masters, args.Duration, args.Force)
+	case args.Action == cmdargs.MaintenanceOff:
 		for _, m := range masters {
 			c.setMaintenance(m, conf.Maintenance{Stamp: c.maintenanceStamp(m), By: c.myID}, 0)
 		}
 		c.awaitMaintenance(in.ID, masters)
-	case word == "TOLD" && len(words) == 4 && len(masters) == 1:
-		c.hearMaintenance(in, masters[0], words[1:])
+	case args.Action == cmdargs.MaintenanceFromPeer && len(masters) == 1:
+		c.hearMaintenance(in.ID, masters[0], args)
 	default:
 		c.refuse(in.ID, "ERR syntax error")
 	}
 }
 
-func (c *Core) beginMaintenance(id ReqID, masters []*master, seconds []byte, force bool) {
-	n, ok := resp.ParseInt(seconds)
-	if !ok || n < 1 || n > int64(forwarding.MaxMaintenance/time.Second) {
-		c.refuse(id, "ERR Invalid argument '"+cmdargs.Echo(string(seconds))+"' for SENTINEL MAINTENANCE")
-		return
-	}
+func (c *Core) beginMaintenance(id ReqID, masters []*master, duration time.Duration, force bool) {
 	for _, m := range masters {
 		// They do not know of it, and need none of our votes.
-		if o, voters := m.originals(), m.voters(); o >= quorum.Need(voters, m.options.Quorum) && !force {
-			c.refuse(id, "ERR Maintenance would not be effective: "+itoa(o)+" of "+itoa(voters)+" Sentinels do not support it and can fail over without the others. Add FORCE to continue anyway. "+c.unsupportedPeers(m))
+		if unsupported := m.originals(); unsupported >= quorum.Need(m.voters(), m.options.Quorum) && !force {
+			c.refuse(id, "ERR Maintenance would not be effective: "+itoa(unsupported)+" of "+itoa(m.voters())+
+				" Sentinels do not support it and can fail over without the others. Add FORCE to continue anyway. "+c.unsupportedPeers(m))
 			return
 		}
 	}
-	lasts := time.Duration(n) * time.Second
 	for _, m := range masters {
-		c.setMaintenance(m, conf.Maintenance{End: c.now.Wall + ms(lasts), Stamp: c.maintenanceStamp(m), By: c.myID}, lasts)
+		c.setMaintenance(m, conf.Maintenance{End: c.now.Wall + ms(duration), Stamp: c.maintenanceStamp(m), By: c.myID}, duration)
 	}
 	if force {
 		c.replySaved(id)
@@ -180,21 +172,21 @@ func (c *Core) maintenanceStamp(m *master) int64 {
 }
 
 // setMaintenance takes a newer word, and passes it on.
-func (c *Core) setMaintenance(m *master, said conf.Maintenance, lasts time.Duration) {
+func (c *Core) setMaintenance(m *master, state conf.Maintenance, duration time.Duration) {
 	was, wouldEnd := c.inMaintenance(m), m.maintained
-	c.noteMaintenance(m, said, c.now.Mono+lasts)
+	c.noteMaintenance(m, state, c.now.Mono+duration)
 	switch {
-	case lasts > 0:
+	case duration > 0:
 		if !was {
-			c.distrustRestartsSince(m, said.Stamp)
+			c.distrustRestartsSince(m, state.Stamp)
 		}
-		c.logLine(event.LevelWarning, "Maintenance of '"+m.familyName()+"' started for "+strconv.FormatInt(int64(lasts/time.Second), 10)+" s by Sentinel "+shortID(said.By))
+		c.logLine(event.LevelWarning, "Maintenance of '"+m.familyName()+"' started for "+strconv.FormatInt(int64(duration/time.Second), 10)+" s by Sentinel "+shortID(state.By))
 	case was:
 		c.logLine(event.LevelWarning, "Maintenance of '"+m.familyName()+"' ended")
 	}
 	for _, p := range m.peers {
 		// A peer that misses OFF stays in maintenance until the original end.
-		if lasts == 0 && (was || said.By == c.myID) {
+		if duration == 0 && (was || state.By == c.myID) {
 			c.trackMaintenance(p).Expires = max(wouldEnd, c.now.Mono+forwarding.Lifetime)
 		}
 		c.tellMaintenance(p)
@@ -208,8 +200,8 @@ func (c *Core) setMaintenance(m *master, said conf.Maintenance, lasts time.Durat
 // Rule: G-82, B-440.
 func (c *Core) tellMaintenance(p *peer) {
 	m := p.of
-	said := &m.options.Maintenance
-	if said.Stamp == 0 {
+	state := &m.options.Maintenance
+	if state.Stamp == 0 {
 		return
 	}
 	d := c.trackMaintenance(p)
@@ -218,29 +210,25 @@ func (c *Core) tellMaintenance(p *peer) {
 	}
 	left := max(0, ms(m.maintained-c.now.Mono))
 	c.deliver(p, d,
-		[]string{"SENTINEL", "MAINTENANCE", m.familyName(), "TOLD", strconv.FormatInt(left, 10), strconv.FormatInt(said.Stamp, 10), said.By},
+		[]string{"SENTINEL", "MAINTENANCE", m.familyName(), "TOLD", strconv.FormatInt(left, 10), strconv.FormatInt(state.Stamp, 10), state.By},
 		[]string{"SENTINEL", "MAINTENANCE", m.familyName()})
 }
 
 // hearMaintenance takes the word of a peer, if it is newer than ours.
-func (c *Core) hearMaintenance(in Request, m *master, words [][]byte) {
-	left, ok := resp.ParseInt(words[0])
-	stamp, alsoOK := resp.ParseInt(words[1])
-	by := string(words[2])
-	if !ok || !alsoOK || left < 0 || stamp < 1 || !conf.ValidRunID(by) {
-		c.refuse(in.ID, textNotNumber)
+func (c *Core) hearMaintenance(id ReqID, m *master, args cmdargs.Maintenance) {
+	if args.HasBadValue {
+		c.refuse(id, textNotNumber)
 		return
 	}
-	old := m.options.Maintenance
-	if stamp > old.Stamp || stamp == old.Stamp && by > old.By {
-		lasts := min(time.Duration(min(left, ms(forwarding.MaxMaintenance)))*time.Millisecond, forwarding.MaxMaintenance)
-		said := conf.Maintenance{Stamp: stamp, By: by}
-		if lasts > 0 {
-			said.End = c.now.Wall + ms(lasts)
+	// The run ID breaks a tie, so that all Sentinels keep the same state.
+	if old := m.options.Maintenance; args.Stamp > old.Stamp || args.Stamp == old.Stamp && args.By > old.By {
+		state := conf.Maintenance{Stamp: args.Stamp, By: args.By}
+		if args.Duration > 0 {
+			state.End = c.now.Wall + ms(args.Duration)
 		}
-		c.setMaintenance(m, said, lasts)
+		c.setMaintenance(m, state, args.Duration)
 	}
-	c.reply(in.ID, resp.OK)
+	c.reply(id, resp.OK)
 }
 
 // resumeMaintenance goes on with what the file says.
@@ -253,9 +241,9 @@ func (c *Core) resumeMaintenance(m *master) {
 
 // endMaintenance tells when its time is over.
 func (c *Core) endMaintenance(m *master) {
-	if said := m.options.Maintenance; said.End > 0 && !c.inMaintenance(m) {
-		said.End = 0
-		c.noteMaintenance(m, said, m.maintained)
+	if state := m.options.Maintenance; state.End > 0 && !c.inMaintenance(m) {
+		state.End = 0
+		c.noteMaintenance(m, state, m.maintained)
 		c.logLine(event.LevelWarning, "Maintenance of '"+m.familyName()+"' ended")
 	}
 }
@@ -263,14 +251,14 @@ func (c *Core) endMaintenance(m *master) {
 // noteMaintenance notes what was said last. That of a shard is that of its cluster.
 //
 // Rule: CL-6.
-func (c *Core) noteMaintenance(m *master, said conf.Maintenance, until time.Duration) {
+func (c *Core) noteMaintenance(m *master, state conf.Maintenance, until time.Duration) {
 	all := []*master{m}
 	if m.shard != nil {
 		all = m.shard.of.shards
-		m.shard.of.proto.options.Maintenance = said
+		m.shard.of.proto.options.Maintenance = state
 	}
 	for _, x := range all {
-		x.options.Maintenance, x.maintained = said, until
+		x.options.Maintenance, x.maintained = state, until
 		c.changeMaster(x)
 		c.touch(&x.node)
 	}
@@ -287,7 +275,7 @@ func (c *Core) maintenanceDue(m *master) time.Duration {
 //
 // Rule: G-80, B-443.
 func (c *Core) showMaintenance(id ReqID, m *master) {
-	said, on := &m.options.Maintenance, c.inMaintenance(m)
+	state, on := &m.options.Maintenance, c.inMaintenance(m)
 	known, acknowledged := 1, 1
 	var missing []string
 	for _, p := range m.peers {
@@ -298,7 +286,7 @@ func (c *Core) showMaintenance(id ReqID, m *master) {
 			continue
 		}
 		if d := p.maintenanceDelivery(); d != nil && c.outstanding(m, d) {
-			if state, reason := c.ackStatus(p, d); d.IsMissing(state) {
+			if ack, reason := c.ackStatus(p, d); d.IsMissing(ack) {
 				missing = append(missing, c.peerReason(p, reason))
 			}
 		}
@@ -308,7 +296,7 @@ func (c *Core) showMaintenance(id ReqID, m *master) {
 	}
 	since := int64(0)
 	if on {
-		since = max(0, c.now.Wall-said.Stamp)
+		since = max(0, c.now.Wall-state.Stamp)
 	} else {
 		acknowledged = 0
 	}
@@ -317,7 +305,7 @@ func (c *Core) showMaintenance(id ReqID, m *master) {
 	t.Str("maintenance", yesNo(on))
 	t.Int("remaining-ms", max(0, ms(m.maintained-c.now.Mono)))
 	t.Int("since-ms", since)
-	t.Str("by", said.By)
+	t.Str("by", state.By)
 	t.Int("sentinels", int64(known))
 	t.Int("voters", int64(m.voters()))
 	t.Str("effective", yesNo(c.maintenanceEffective(m)))
