@@ -246,7 +246,9 @@ func (c *Core) failbackReply(p *peer, v resp.Value) {
 	m, fields := p.of, reply.FieldsOf(v.Unfold())
 	hold := failback.ParseHold(cmp.Or(fields[failbackHoldWordField], fields[failbackHoldField]))
 	epoch, _ := hello.ParseEpoch(fields["config-epoch"])
-	if p.mute() || epoch != m.configEpoch || hold.Epoch > uint64(epoch) || m.failover.state != stateNone {
+	// A hold and the count of attempts apply to one configuration, which a failover is about to change.
+	isSameConfig := epoch == m.configEpoch && hold.Epoch <= uint64(epoch)
+	if p.mute() || !isSameConfig || m.failover.state != stateNone {
 		return
 	}
 	p.failbackReportedAt, p.failbackTarget = c.now.Mono, strings.Clone(fields[failbackTargetField])
@@ -312,7 +314,7 @@ func (e explainer) failback() []status.Reason {
 	r := status.Reason{Code: "failback", OK: status.Neutral, Rule: "G-99"}
 	target := c.failbackTarget(m)
 	if target == nil {
-		r.Text = "no failback, because " + c.whyNoFailbackTarget(m)
+		r.Text = c.whyNoFailbackTarget(m).String()
 		return []status.Reason{r}
 	}
 	obstacle, wait := c.decideFailback(m, target)
@@ -321,17 +323,13 @@ func (e explainer) failback() []status.Reason {
 	return []status.Reason{r}
 }
 
-func (c *Core) whyNoFailbackTarget(m *master) string {
+func (c *Core) whyNoFailbackTarget(m *master) failovertext.NoFailbackTarget {
 	for _, r := range m.replicas {
-		by, isCertain := c.outranksMaster(r)
-		if !isCertain {
-			return "the master's replica-priority is unknown; give the Sentinels' user +config|get on the servers"
-		}
-		if by != "" {
-			return r.name + " ranks above the master by " + by + ", but is not in sync, cannot write to its disk or cannot be promoted"
+		if by, isCertain := c.outranksMaster(r); !isCertain || by != "" {
+			return failovertext.NoFailbackTarget{IsPriorityUnknown: !isCertain, Replica: r.name, OutranksBy: by}
 		}
 	}
-	return "no server ranks above the master"
+	return failovertext.NoFailbackTarget{}
 }
 
 // mayFailBack reports whether an interruption of i's replication would postpone a failback.

@@ -38,3 +38,24 @@ func (f Failback) outlook() string {
 	}
 	return fmt.Sprintf("failback to %s in %s, if it stays in sync", f.Target, status.Lasting(f.Wait))
 }
+
+// NoFailbackTarget is why no replica is ready for a failback. The zero value means that none outranks the master.
+//
+// Rule: G-99.
+type NoFailbackTarget struct {
+	IsPriorityUnknown bool // the master's
+	Replica           string
+	OutranksBy        string // the setting by which Replica ranks above the master, or ""
+}
+
+// String returns the explanation.
+func (n NoFailbackTarget) String() string {
+	const prefix = "no failback, because "
+	switch {
+	case n.IsPriorityUnknown:
+		return prefix + "the master's replica-priority is unknown; give the Sentinels' user +config|get on the servers"
+	case n.OutranksBy != "":
+		return prefix + n.Replica + " ranks above the master by " + n.OutranksBy + ", but is not in sync, cannot write to its disk or cannot be promoted"
+	}
+	return prefix + "no server ranks above the master"
+}

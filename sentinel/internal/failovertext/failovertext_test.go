@@ -68,3 +68,13 @@ func TestQuorumReply(t *testing.T) {
 	assert.Equal(t, "NOQUORUM 2 usable Sentinels. "+noQuorum, QuorumReply(2, 3, 3).Str)
 	assert.Equal(t, "NOQUORUM 1 usable Sentinels. "+noQuorum+". "+noMajority, QuorumReply(1, 2, 3).Str)
 }
+
+func TestNoFailbackTarget(t *testing.T) {
+	for want, n := range map[string]NoFailbackTarget{
+		"because no server ranks above":            {},
+		"replica-priority is unknown":              {IsPriorityUnknown: true, Replica: "a", OutranksBy: "zone"},
+		"because a ranks above the master by zone": {Replica: "a", OutranksBy: "zone"},
+	} {
+		assert.Contains(t, n.String(), want)
+	}
+}
