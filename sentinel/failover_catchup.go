@@ -36,7 +36,10 @@ type catchUp struct {
 
 // needsCatchUp reports whether the attempt moves a master whose writers proxies hold.
 func (c *Core) needsCatchUp(m *master) bool {
-	return m.failover.kind.waitsForCatchUp() && m.usesLeases() && m.shard == nil && !m.ofCluster() && m.role == replication.Master
+	if !m.failover.kind.waitsForCatchUp() || !m.usesLeases() {
+		return false
+	}
+	return !m.ofCluster() && m.role == replication.Master
 }
 
 // catchUpEnd is when the wait ends.
@@ -57,7 +60,8 @@ func (c *Core) catchUpDue(m *master) time.Duration {
 // Rule: G-27.
 func (c *Core) noteCatchUpTarget(m *master, askedAt time.Duration) {
 	f := &m.failover
-	if f.state < stateSelectSlave || askedAt < f.electedAt || f.catchUp.target.Known() || m.info.Loading || !c.needsCatchUp(m) {
+	isSinceElection := f.state >= stateSelectSlave && askedAt >= f.electedAt
+	if !isSinceElection || f.catchUp.target.Known() || m.info.Loading || !c.needsCatchUp(m) {
 		return
 	}
 	f.catchUp.target, f.catchUp.runID = replication.PositionOf(&m.info), m.runID
@@ -75,16 +79,18 @@ func (c *Core) awaitCatchUp(m *master) bool {
 		return false
 	}
 	r := c.decision(m).replica()
-	// In synchronous mode the members' offsets decide when the master cannot.
-	if r == nil || m.synchronous() && (m.sdown || !m.connected()) || r.role == replication.Master || w.target.Missing(&r.info) == 0 {
+	// In synchronous mode, the members' offsets decide when the master is unavailable.
+	membersDecide := m.synchronous() && (m.sdown || !m.connected())
+	if r == nil || membersDecide || r.role == replication.Master || w.target.Missing(&r.info) == 0 {
 		return false
 	}
 	w.noteProgress(r, c.now.Mono)
 	inTime := c.now.Mono < c.catchUpEnd(m)
 	gone := m.sourceGone(r)
+	// Data that a dead master had sent may still be arriving.
+	isReceiving := w.target.Known() && r.info.LinkUp && r.info.ReplID == w.target.ReplID
 	switch {
-	// What a dead master had sent may still be arriving.
-	case inTime && (gone == refusal.NoExcuse || w.target.Known() && r.info.LinkUp && r.info.ReplID == w.target.ReplID):
+	case inTime && (gone == refusal.NoExcuse || isReceiving):
 		c.pollCatchUp(m, r)
 		return true
 	case gone != refusal.NoExcuse && f.want.to.Port == 0 && c.anyCaughtUp(m):

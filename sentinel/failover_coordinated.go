@@ -212,9 +212,14 @@ func (f *failover) catchUpLimit() time.Duration {
 	return f.handing.since + f.want.timeout + f.handing.blocked.extraTime()
 }
 
+// awaitsReplica reports whether no reply of the master is pending, so only the replica's offset is awaited.
+func (h *handingOver) awaitsReplica() bool {
+	return h.accepted && h.blocked.listedOn == 0 && (h.step == stepPausing || h.step == stepDemoting)
+}
+
 // handoverEnd is when the current step must be over.
 func (f *failover) handoverEnd() time.Duration {
-	if f.handing.step == stepPausing && f.handing.accepted && f.handing.blocked.listedOn == 0 {
+	if f.handing.step == stepPausing && f.handing.awaitsReplica() {
 		return max(f.catchUpLimit()+catchUpRoundTrips*f.handing.roundTrip, f.handing.leadEnd+1)
 	}
 	return max(f.catchUpLimit(), f.sentAt) + handoverMargin + handoverRoundTrips*f.handing.roundTrip
@@ -228,9 +233,10 @@ func (c *Core) watchHandover(m *master) {
 	r := f.promoted
 	f.handing.roundTrip = max(f.handing.roundTrip, r.link.rtt, m.link.rtt)
 	gone := r.sdown || !r.connected() && r.link.refusedAt > f.sentAt
+	hasMasterSwitched := m.role == replication.Replica && m.info.Failover == replication.NoFailover && m.infoAt > f.sentAt
 	switch {
-	// The master has followed it and is nobody's master any more: the next best is promoted as ever.
-	case gone && f.handing.step == stepFailover && m.role == replication.Replica && m.info.Failover == replication.NoFailover && m.infoAt > f.sentAt:
+	// The group has no master now, so the next best replica is promoted as in a plain manual failover.
+	case gone && f.handing.step == stepFailover && hasMasterSwitched:
 		c.endAck(m)
 		f.kind, f.want, f.sentOne = byHand, failoverRequest{}, true
 		c.tryNext(m, "it became unreachable after the master had switched over to it")
@@ -241,7 +247,7 @@ func (c *Core) watchHandover(m *master) {
 		c.continueHandover(m)
 	case !m.connected():
 		c.giveUpHandover(m, "the master is unreachable", true)
-	case f.handing.accepted && f.handing.blocked.listedOn == 0 && (f.handing.step == stepPausing || f.handing.step == stepDemoting):
+	case f.handing.awaitsReplica():
 		c.giveUpHandover(m, textNotCaughtUp, false)
 	default:
 		c.giveUpHandover(m, fmt.Sprintf("timed out after %d ms", ms(c.now.Mono-f.handing.since)), true)
@@ -260,12 +266,14 @@ func (c *Core) continueHandover(m *master) {
 	switch {
 	case f.again:
 		c.promoteAlone(m)
-	case !h.accepted || c.now.Mono < h.leadEnd:
-	case h.step == stepPausing && c.listAndAwaitBlockedClients(m):
-	case h.step == stepPausing && c.awaitsDNSCheck(m):
-	case h.step == stepDemoting, h.step == stepPausing && h.paused && (m.failoverEndsPause() || c.switchesWithoutDNS(m)):
+	case !h.accepted || c.now.Mono < h.leadEnd: // the master has not replied, or active writers may not have blocked yet
+	case h.step == stepDemoting:
 		c.switchRoles(m)
-	case h.step == stepPausing:
+	case h.step != stepPausing: // the last command has been sent
+	case c.listAndAwaitBlockedClients(m), c.awaitsDNSCheck(m): // both must finish before the role changes
+	case h.paused && (m.failoverEndsPause() || c.switchesWithoutDNS(m)):
+		c.switchRoles(m)
+	default:
 		c.sendFailover(m)
 	}
 }

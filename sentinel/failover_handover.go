@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"gosentinel/internal/rules/bestcopy"
-	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/cmdargs"
@@ -66,7 +65,7 @@ func (c *Core) followSince(m *master) time.Duration {
 		return since + foreignAdoptAfter
 	// A leader that is alive is about to announce it. One that we have voted for and whose lock has
 	// ended, which the caller waits for, is not.
-	case m.ballot.Unfinished(m.configEpoch) && m.ballot.Vote != c.self() && m.ballot.Vote != "":
+	case c.hasUnfinishedVoteForPeer(m):
 		return since
 	}
 	return since + adoptAfter
@@ -86,10 +85,8 @@ func (c *Core) hearEcho(master []byte, from *instance) {
 	if from == nil || from.kind != kindMaster || from.name != string(master) {
 		return
 	}
-	if from.takeEcho() {
-		return
-	}
-	if from.role == replication.Master && c.now.Mono-from.infoAsked > tickEvery {
+	isExpected := from.takeEcho()
+	if !isExpected && from.role == replication.Master && c.now.Mono-from.infoAsked > tickEvery {
 		c.askAnew(from)
 	}
 }
@@ -120,7 +117,8 @@ func (c *Core) foreignLeaderEnd(m *master) time.Duration {
 //
 // Rule: G-37.
 func (c *Core) peerIsHandingOver(m *master) bool {
-	return (m.handing > replication.NoFailover || c.now.Mono < m.mayBePausedUntil()) && c.now.Mono < c.foreignLeaderEnd(m)
+	showsHandover := m.handing > replication.NoFailover || c.now.Mono < m.mayBePausedUntil()
+	return showsHandover && c.now.Mono < c.foreignLeaderEnd(m)
 }
 
 // handoverWatch is how long after its last vote request somebody who leads is thought
@@ -132,8 +130,12 @@ const handoverWatch = 10 * time.Second
 //
 // Rule: G-31.
 func (c *Core) mayBeHandingOver(m *master) bool {
-	return !m.sdown && m.ballot.Unfinished(m.configEpoch) && m.ballot.Vote != c.self() && m.ballot.Vote != "" &&
-		c.now.Mono < m.ballot.HeardAt()+handoverWatch
+	return !m.sdown && c.hasUnfinishedVoteForPeer(m) && c.now.Mono < m.ballot.HeardAt()+handoverWatch
+}
+
+// hasUnfinishedVoteForPeer reports whether this Sentinel voted for a known peer in an election that has no result yet.
+func (c *Core) hasUnfinishedVoteForPeer(m *master) bool {
+	return m.ballot.Unfinished(m.configEpoch) && m.ballot.Vote != c.self() && m.ballot.Vote != ""
 }
 
 // mayBePausedUntil is until when m, which has handed over during an election whose
@@ -153,8 +155,15 @@ func (m *master) mayBePausedUntil() time.Duration {
 //
 // Rule: G-17, G-35.
 func (c *Core) parksHellos(i *instance) bool {
-	return i.info.Failover > replication.NoFailover || i.awaitsUnpause() || i.kind == kindMaster && (i.of.failover.awaitsHandover() || i.of.failover.awaitsNode() ||
-		c.mayBeHandingOver(i.of) || c.now.Mono < i.of.mayBePausedUntil())
+	if i.info.Failover > replication.NoFailover || i.awaitsUnpause() {
+		return true
+	}
+	if i.kind != kindMaster {
+		return false
+	}
+	m := i.of
+	isPausedByThisSentinel := m.failover.awaitsHandover() || m.failover.awaitsNode()
+	return isPausedByThisSentinel || c.mayBeHandingOver(m) || c.now.Mono < m.mayBePausedUntil()
 }
 
 // parkedUntil is when parksHellos may change without an input: INFO tells all else.
@@ -194,7 +203,7 @@ func (c *Core) stuckSince(m *master) time.Duration {
 	case m.handing == replication.FailoverInProgress:
 		return m.handingSince + stuckInProgress
 	// The leader that sent it has stopped renewing its votes, and its TIMEOUT may be long.
-	case m.handing == replication.WaitingForSync && m.mayBeLeftByLeader(c.self()):
+	case m.handing == replication.WaitingForSync && c.mayBeLeftByLeader(m):
 		return max(m.handingSince, m.ballot.HeardAt()) + stuckInProgress
 	case m.handing == replication.WaitingForSync:
 		return m.handingSince + stuckWaiting
@@ -206,9 +215,9 @@ func (c *Core) stuckSince(m *master) time.Duration {
 
 // mayBeLeftByLeader reports whether the FAILOVER of m began during the attempt of
 // another Sentinel that has our unfinished vote.
-func (m *master) mayBeLeftByLeader(self quorum.RunID) bool {
-	b := &m.ballot
-	return b.Unfinished(m.configEpoch) && b.Vote != self && b.Vote != "" && m.handingSince >= b.CastAt() && m.handingSince < b.CastAt()+handoverWatch
+func (c *Core) mayBeLeftByLeader(m *master) bool {
+	votedAt := m.ballot.CastAt()
+	return c.hasUnfinishedVoteForPeer(m) && m.handingSince >= votedAt && m.handingSince < votedAt+handoverWatch
 }
 
 // endStuck ends a FAILOVER of m's own that hangs, if both have said since the
@@ -218,12 +227,15 @@ func (m *master) mayBeLeftByLeader(self quorum.RunID) bool {
 func (c *Core) endStuck(m *master) bool {
 	f := &m.failover
 	stranded := c.stranded(m)
-	if m.handing <= replication.NoFailover && !stranded || m.infoAt <= f.electedAt || c.successor(m) != nil {
+	isStuck := m.handing > replication.NoFailover || stranded
+	if !isStuck || m.infoAt <= f.electedAt || c.successor(m) != nil {
 		return false
 	}
 	for _, r := range m.replicas {
-		if m.role == replication.Replica && m.reportsToFollow(r.addr) && !r.sdown && r.connected() && r.infoAt <= f.electedAt && c.now.Mono < c.selectEnd(m) {
-			return false // it may say yet that it has taken over
+		isTarget := m.role == replication.Replica && m.reportsToFollow(r.addr)
+		isInfoPending := !r.sdown && r.connected() && r.infoAt <= f.electedAt
+		if isTarget && isInfoPending && c.now.Mono < c.selectEnd(m) {
+			return false // it may still report that it has become the master
 		}
 	}
 	if !c.confirmLeadOrAbort(m) {
@@ -249,7 +261,9 @@ func (c *Core) endStuck(m *master) bool {
 func (c *Core) selectSuccessor(m *master) {
 	f := &m.failover
 	d := c.decision(m)
-	if r := d.replica(); d.Basis == bestcopy.Handover && r.infoAt > f.electedAt && (!f.kind.adopts() || m.infoAt > f.electedAt || m.sdown) {
+	// Without an outage, the handover is the only reason for the election, so the master must confirm it too.
+	isMasterConfirmed := !f.kind.adopts() || m.infoAt > f.electedAt || m.sdown
+	if r := d.replica(); d.Basis == bestcopy.Handover && r.infoAt > f.electedAt && isMasterConfirmed {
 		if c.confirmLeadOrAbort(m) {
 			c.choose(m, r)
 		}

@@ -54,18 +54,18 @@ func (c *Core) startRequested(m *master, want failoverRequest) {
 // Rule: E-62, E-63, G-15.
 func (c *Core) countManual(m *master) {
 	f := &m.failover
-	held, gone, silent := c.pollManual(m)
+	isWithheld, isEpochTaken, awaitsReply := c.pollManual(m)
 	switch {
 	// Somebody is failing it over just now: if he gets through there is nothing left to do (E-62).
-	case (held || c.givesWayToRival(m)) && c.now.Mono < f.startedAt+manualHeldMax:
+	case (isWithheld || c.givesWayToRival(m)) && c.now.Mono < f.startedAt+manualHeldMax:
 		return
 	// A new epoch needs no durable vote in the old one: it casts its own.
-	case gone && f.epochs < manualEpochs && !c.warnIfOutOfEpochs(m):
+	case isEpochTaken && f.epochs < manualEpochs && !c.warnIfOutOfEpochs(m):
 		c.nextManualEpoch(m)
 	// Not even by force: another vote of ours in this epoch would then be possible after a crash
 	// (S-2).
 	case !c.ownVoteCounts(m):
-	case !silent || c.now.Mono >= c.forceTime(m):
+	case !awaitsReply || c.now.Mono >= c.forceTime(m):
 		m.election.noteLost()
 		switch {
 		case f.kind.coordinates():
@@ -117,21 +117,22 @@ func (c *Core) abortUnelected(m *master, code event.LogCode, why string) {
 }
 
 // pollManual tells what kinds of answers there are.
-func (c *Core) pollManual(m *master) (held, gone, silent bool) {
+func (c *Core) pollManual(m *master) (isWithheld, isEpochTaken, awaitsReply bool) {
 	for _, p := range m.peers {
 		switch p.voteReply.kind {
 		case quorum.VoteWithheld:
-			held = held || c.now.Mono-p.voteReply.withheldSince <= manualHeldMax
+			isWithheld = isWithheld || c.now.Mono-p.voteReply.withheldSince <= manualHeldMax
 		case quorum.VoteForOther, quorum.VoteRefused:
-			gone = gone || p.leaderEpoch >= m.failover.epoch
-			held = held || p.refusedOutdatedRecord()
+			isEpochTaken = isEpochTaken || p.leaderEpoch >= m.failover.epoch
+			isWithheld = isWithheld || p.refusedOutdatedRecord()
 		case quorum.NoReply:
 			// A link that has just broken says nothing of its peer, who may be helping another to this
 			// very epoch.
-			silent = silent || !p.mute() && (p.connected() || !p.sdown && p.link.refusedAt == never)
+			mayBeAlive := p.connected() || !p.sdown && p.link.refusedAt == never
+			awaitsReply = awaitsReply || !p.mute() && mayBeAlive
 		}
 	}
-	return held, gone, silent
+	return isWithheld, isEpochTaken, awaitsReply
 }
 
 // refusedOutdatedRecord reports whether p refused a manual failover's vote request that carried
@@ -173,20 +174,21 @@ func (c *Core) force(m *master) {
 //
 // Rule: E-63, P-29.
 func (c *Core) forceTime(m *master) time.Duration {
-	r := time.Duration(0)
+	roundTrip := time.Duration(0)
 	for _, p := range m.peers {
-		r = max(r, p.link.rtt)
+		roundTrip = max(roundTrip, p.link.rtt)
 	}
-	wait := quorum.ForceAfter(r)
+	wait := quorum.ForceAfter(roundTrip)
 	if m.usesLeases() {
 		wait += lease.MaxDuration // others may have granted some, and cannot tell
 	}
 	f := &m.failover
-	if f.kind.coordinates() || m.shard != nil {
+	isNeverForced := f.kind.coordinates() || m.shard != nil
+	if isNeverForced {
 		wait = max(wait, manualHeldMax) // it cannot be forced, so a slow voter would abort it
 	}
 	// Voters with slow disks would otherwise abort every repeat of a request that needs their votes.
-	needsVotes := f.kind.coordinates() || m.shard != nil || f.want.protectsLeases(m)
+	needsVotes := isNeverForced || f.want.protectsLeases(m)
 	if needsVotes && m.election.lost > 0 {
 		wait = max(wait, m.timing(c).Limit())
 	}

@@ -67,11 +67,11 @@ func (c *Core) adoptUpstream(m *master, d *decision) bool {
 	case !m.hasGuide():
 		c.callGuide(m, c.names.Rotate(to, 0), 0)
 		return true
-	case m.guide.over:
+	case m.guide.over: // the server may listen on the name's next IP
 		round := m.guide.round + 1
 		c.callGuide(m, c.names.Rotate(to, round), round)
 		return true
-	default:
+	default: // the query is in flight
 		return true
 	}
 	if !c.confirmLeadOrAbort(m) {

@@ -54,8 +54,10 @@ func (c *Core) prepare(m *master, id ReqID, want failoverRequest) {
 		c.refuse(id, refusal.TooManyRequests.String())
 		return
 	}
-	p := &preparation{id: id, of: m, want: want, asked: c.now.Mono, said: map[*instance]string{}, probes: want.coordinated || want.prefersCoordination(m)}
-	p.askedOn = map[*instance]LinkID{}
+	p := &preparation{
+		id: id, of: m, want: want, asked: c.now.Mono, probes: want.coordinated || want.prefersCoordination(m),
+		said: map[*instance]string{}, askedOn: map[*instance]LinkID{},
+	}
 	c.queryAndAwait(p, &m.instance)
 	for _, r := range m.replicas {
 		if want.to.Port == 0 || want.to.Same(r.addr) {
@@ -127,7 +129,8 @@ func (p *preparation) act(c *Core) {
 		}
 		c.queryOnce(p, i)
 	}
-	if c.now.Mono < p.due(c) && slices.ContainsFunc(p.awaits, func(i *instance) bool { return !i.gone && !p.hasHeard(i) }) {
+	isIncomplete := slices.ContainsFunc(p.awaits, func(i *instance) bool { return !i.gone && !p.hasHeard(i) })
+	if isIncomplete && c.now.Mono < p.due(c) {
 		return
 	}
 	c.preparations = slices.DeleteFunc(c.preparations, func(o *preparation) bool { return o == p })
@@ -140,19 +143,19 @@ func (p *preparation) act(c *Core) {
 		return
 	}
 	c.coordinateIfPossible(p)
-	target, why := c.prepared(p)
-	bad := c.failoverRefusal(m, &p.want)
+	target, obstacle := c.prepared(p)
+	refused := c.failoverRefusal(m, &p.want)
 	switch {
 	case p.want.stalledDisk:
-		c.startDiskSwitchover(m, p.want, cmp.Or(bad, why))
+		c.startDiskSwitchover(m, p.want, cmp.Or(refused, obstacle))
 	case p.want.failback:
-		c.startFailback(p, cmp.Or(bad, why))
+		c.startFailback(p, cmp.Or(refused, obstacle))
 	case p.want.dryRun:
-		c.reply(p.id, resp.List(c.dryRunReply(p, target, bad, why)...))
-	case bad != nil:
-		c.refuse(p.id, bad.String())
-	case why != nil:
-		c.refuse(p.id, refusal.CannotCoordinate{Obstacle: why}.String())
+		c.reply(p.id, resp.List(c.dryRunReply(p, target, refused, obstacle)...))
+	case refused != nil:
+		c.refuse(p.id, refused.String())
+	case obstacle != nil:
+		c.refuse(p.id, refusal.CannotCoordinate{Obstacle: obstacle}.String())
 	default:
 		if p.want.coordinated && p.want.timeout == 0 {
 			p.want.timeout = p.usualTimeout(target)
@@ -198,21 +201,21 @@ func (p *preparation) usualTimeout(target *replica) time.Duration {
 
 // refusesAck reports whether r does not let us ask it how far it is.
 func (p *preparation) refusesAck(r *replica) bool {
-	said := p.said[&r.instance]
-	return strings.HasPrefix(said, "NOPERM") || strings.HasPrefix(said, "ERR unknown command")
+	probeReply := p.said[&r.instance]
+	return strings.HasPrefix(probeReply, "NOPERM") || strings.HasPrefix(probeReply, "ERR unknown command")
 }
 
 // prepared is the replica that would take over, nil if there is none, and why m
 // would not hand over to it, nil if it would.
 //
 // Rule: G-12.
-func (c *Core) prepared(p *preparation) (target *replica, why refusal.Reason) {
+func (c *Core) prepared(p *preparation) (target *replica, obstacle refusal.Reason) {
 	m, in := p.of, &p.of.info
 	target = c.manualDecision(m, &p.want).replica()
 	if !p.want.coordinated {
 		return target, nil
 	}
-	said := p.said[&m.instance]
+	probeReply := p.said[&m.instance]
 	switch {
 	case c.tilt:
 		return target, refusal.Tilt
@@ -222,35 +225,35 @@ func (c *Core) prepared(p *preparation) (target *replica, why refusal.Reason) {
 		return target, refusal.MasterIsReplica
 	case in.Failover == replication.Untold:
 		return target, refusal.NoFailoverCommand
-	case said != "" && !strings.HasPrefix(said, probeRefusal):
-		return target, refusal.ProbeRejected{Reply: said}
+	case probeReply != "" && !strings.HasPrefix(probeReply, probeRefusal):
+		return target, refusal.ProbeRejected{Reply: probeReply}
 	case in.Failover != replication.NoFailover:
 		return target, refusal.MasterIsFailingOver
 	case target == nil:
 		return target, refusal.NoOnlineReplica
 	}
-	lag, most := in.MasterOffset-target.info.Offset, int64(handoverLag)
+	lag, maxLag := in.MasterOffset-target.info.Offset, int64(handoverLag)
 	if m.options.MaxLag > 0 {
-		most = min(most, int64(m.options.MaxLag))
+		maxLag = min(maxLag, int64(m.options.MaxLag))
 	}
 	switch {
 	case !p.hasHeard(&m.instance) || !p.hasHeard(&target.instance): // first, as the offsets would be seconds apart
 		return target, refusal.ProbeTimedOut
-	case lag > most:
+	case lag > maxLag:
 		return target, refusal.Lagging{Replica: target.name, Bytes: lag}
 	}
 	return target, nil
 }
 
-// dryRunReply describes what the request would do. bad is the error that it would have returned, and
+// dryRunReply describes what the request would do. refused is the error that it would have returned, and
 // obstacle is why the master would not hand over.
 //
 // Rule: G-13.
-func (c *Core) dryRunReply(p *preparation, target *replica, bad, obstacle refusal.Reason) (lines []resp.Value) {
+func (c *Core) dryRunReply(p *preparation, target *replica, refused, obstacle refusal.Reason) (lines []resp.Value) {
 	m := p.of
 	d := c.manualDecision(m, &p.want)
 	run := failovertext.DryRun{
-		Refusal: bad, Obstacle: obstacle, Risk: d.Risk, IsCoordinated: p.want.coordinated, Pause: pauseLead, HasMinReplicas: m.info.MinReplicas,
+		Refusal: refused, Obstacle: obstacle, Risk: d.Risk, IsCoordinated: p.want.coordinated, Pause: pauseLead, HasMinReplicas: m.info.MinReplicas,
 		Usable: c.usable(m), Voters: m.voters(), Needed: quorum.Need(m.voters(), m.options.Quorum),
 	}
 	if chosen := d.chosen(); chosen != nil {

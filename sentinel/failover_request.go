@@ -129,14 +129,18 @@ func (c *Core) failoverRefusal(m *master, want *failoverRequest) refusal.Reason 
 		}
 	}
 	d := c.manualDecision(m, &failoverRequest{to: want.to, force: want.force})
+	hasOutdatedFiles := func(r bestcopy.Report) bool { return r.Rejection == refusal.OutdatedFiles.String() }
 	switch {
 	case d.chosen() == nil && m.synchronous() && m.sdown && !want.force:
 		return refusal.SyncBlocked{Cause: c.syncFailoverBlocked(m)}
 	case d.Guarded:
 		return refusal.NoReplicaInSync
-	case d.chosen() == nil && slices.ContainsFunc(d.replicas(), func(r bestcopy.Report) bool { return r.Rejection == refusal.OutdatedFiles.String() }):
+	case d.chosen() == nil && slices.ContainsFunc(d.replicas(), hasOutdatedFiles):
 		return refusal.AwaitsRewrite
-	case d.chosen() == nil || m.shard == nil && m.ofCluster() && c.successor(m) == nil:
+	case d.chosen() == nil:
+		return refusal.NoGoodReplica
+	// A cluster node that is monitored as a plain master can only be followed to a node that its cluster has promoted.
+	case m.shard == nil && m.ofCluster() && c.successor(m) == nil:
 		return refusal.NoGoodReplica
 	}
 	if c.usable(m) < quorum.Need(m.voters(), m.options.Quorum) {

@@ -27,7 +27,7 @@ const (
 	leaseWant   = 10 * time.Second                        // for how long after a request a lease counts as wanted
 	leaseMemory = 10 * time.Minute                        // how long after a request a master counts as having proxies
 	leaseFew    = 2                                       // less than the part of what is asked for is not worth it
-	leaseBell   = "__gosentinel__:lease"                  // where holders hear that they are to ask again
+	leaseBell   = "__gosentinel__:lease"                  // where holders hear that they are to requested again
 
 	// leaseReevaluation is the shortest time between two reevaluations of a master for lease requests.
 	leaseReevaluation = 50 * time.Millisecond
@@ -88,8 +88,8 @@ func (c *Core) leaseCommand(in Request) {
 }
 
 // grantLeaseRow answers for one master.
-func (c *Core) grantLeaseRow(m *master, holder string, serial int64, ask time.Duration) resp.Value {
-	granted, why := c.grantLease(m, holder, serial, ask)
+func (c *Core) grantLeaseRow(m *master, holder string, serial int64, requested time.Duration) resp.Value {
+	granted, why := c.grantLease(m, holder, serial, requested)
 	at := m.current()
 	voters := m.voters()
 	if c.doubtsCount(m) {
@@ -107,7 +107,7 @@ func (c *Core) grantLeaseRow(m *master, holder string, serial int64, ask time.Du
 // or less; why says why not at all. Who asks for nothing hears only that.
 //
 // Rule: P-21, P-25, G-54.
-func (c *Core) grantLease(m *master, holder string, serial int64, ask time.Duration) (granted time.Duration, why refusal.Reason) {
+func (c *Core) grantLease(m *master, holder string, serial int64, requested time.Duration) (granted time.Duration, why refusal.Reason) {
 	l := c.ensureLeases(m)
 	// A vote that has elected no leader must be settled now (P-28). Otherwise the master is reevaluated at
 	// a bounded rate, because a fleet sends hundreds of requests each second.
@@ -124,12 +124,12 @@ func (c *Core) grantLease(m *master, holder string, serial int64, ask time.Durat
 		c.logOldProxy(m)
 		return 0, refusal.LeaseUpgrade
 	}
-	if why = c.whyNoLease(m, l); why != nil || ask == 0 {
+	if why = c.whyNoLease(m, l); why != nil || requested == 0 {
 		return 0, why
 	}
 	// Ended before anybody can see the master down: a failover is no later for it.
-	granted = min(ask, m.currentInstance().link.lastOK+m.downAfter/2-c.now.Mono)
-	if granted < ask/leaseFew {
+	granted = min(requested, m.currentInstance().link.lastOK+m.downAfter/2-c.now.Mono)
+	if granted < requested/leaseFew {
 		return 0, refusal.LeaseDown
 	}
 	// A proxy with writes in flight to a lost host releases nothing. A short lease is granted anyway,
@@ -158,9 +158,12 @@ func (c *Core) grantLease(m *master, holder string, serial int64, ask time.Durat
 func (c *Core) whyNoLease(m *master, l *leases) refusal.Reason {
 	switch {
 	// Without a count, a Sentinel that has not met the others does not know how many leases a proxy needs.
-	case c.now.Mono < c.discoveryEnd(m) && m.expectedSentinels() == 0, l.of != m && c.now.Mono < l.ledger.End():
+	case c.now.Mono < c.discoveryEnd(m) && m.expectedSentinels() == 0:
 		return refusal.LeaseYoung
-	// Nor who knows fewer than an election takes: it has forgotten them, or they it.
+	// The name has been given to another master, and leases on the previous one are still valid.
+	case l.of != m && c.now.Mono < l.ledger.End():
+		return refusal.LeaseYoung
+	// This Sentinel has forgotten some peers, so it would report too few voters, and a proxy would need too few leases.
 	case m.voters() < m.options.Quorum, c.doubtsCount(m):
 		return refusal.LeaseYoung
 	case c.mayBeVotedOut(m):
@@ -276,9 +279,10 @@ func (l *leases) act(c *Core) {
 	if c.now.Mono >= l.end(c) {
 		l.over(c, m)
 	}
-	if none := m == nil || c.whyNoLease(m, l) != nil; none != l.told {
-		l.told = none
-		if !none || l.ledger.Holders() > 0 { // else nobody has one that is not renewed
+	if isRefusing := m == nil || c.whyNoLease(m, l) != nil; isRefusing != l.told {
+		l.told = isRefusing
+		// Waiting proxies can retry immediately, and holders can release early. Without holders, a refusal needs no notice.
+		if !isRefusing || l.ledger.Holders() > 0 {
 			c.emitNow(Tell{Channel: leaseBell, Payload: l.name})
 		}
 	}

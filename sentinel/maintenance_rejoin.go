@@ -107,7 +107,11 @@ func (c *Core) comebackObstacle(m *master, d *decision) string {
 		comeback.IsComplete = sawMaster && (d.sync.Basis == syncrep.Complete || d.sync.Basis == syncrep.DurableMaster)
 	}
 	for _, r := range m.replicas {
-		if r.reportedOnThisConnection() && r.stray() && !r.lostItsMaster() && !r.info.Detached() && !m.mayBePromotedReplica(r) {
+		if !r.reportedOnThisConnection() || !r.stray() {
+			continue
+		}
+		// If no restart, failover or Sentinel explains the replica's state, an operator has moved it.
+		if !r.lostItsMaster() && !r.info.Detached() && !m.mayBePromotedReplica(r) {
 			comeback.Moved = r.name
 		}
 	}

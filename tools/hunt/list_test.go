@@ -48,7 +48,7 @@ var defects = []defect{
 		{"sentinel/peer_hello.go", "c.sendGated(cn, pending{is: sendHello", "c.sendNow(cn, pending{is: sendHello"},
 	}},
 	{name: "force without asking", rule: "I-5", edits: []edit{
-		{"sentinel/failover_manual.go", "case !silent || c.now.Mono >= c.forceTime(m):", "case true || silent:"},
+		{"sentinel/failover_manual.go", "case !awaitsReply || c.now.Mono >= c.forceTime(m):", "case true || awaitsReply:"},
 	}},
 	{name: "no odown", rule: "I-6", edits: []edit{
 		{"sentinel/detect_odown.go", "odown := quorum.Agreed(m.sdown, agree, m.options.Quorum)", "odown := m.sdown"},
@@ -148,7 +148,7 @@ var defects = []defect{
 		{"quorum/ballot.go", "if !same {", "if same || !same {"},
 	}},
 	{name: "force while others are silent", transcript: "manual-refused.txt", shows: `forced in epoch 1 with 1 of 3 votes`, edits: []edit{
-		{"sentinel/failover_manual.go", "case !silent ||", "case !silent || outcome == quorum.Lost ||"},
+		{"sentinel/failover_manual.go", "case !awaitsReply ||", "case !awaitsReply || outcome == quorum.Lost ||"},
 		{"sentinel/failover_manual.go", "countManual(m *master) {", "countManual(m *master, outcome quorum.Outcome) {"},
 		{"sentinel/elect.go", "c.countManual(m)", "c.countManual(m, outcome)"},
 	}},
@@ -334,7 +334,7 @@ var defects = []defect{
 		{"sentinel/lease.go", "if c.now.Mono >= c.leasedUntil(m) || v.epoch", "if true || v.epoch"},
 	}},
 	{name: "leases last however long the master has been silent", test: "TestWhenALeaseIsGranted", edits: []edit{
-		{"sentinel/lease.go", "granted = min(ask, m.currentInstance().link.lastOK+m.downAfter/2-c.now.Mono)", "granted = ask"},
+		{"sentinel/lease.go", "granted = min(requested, m.currentInstance().link.lastOK+m.downAfter/2-c.now.Mono)", "granted = requested"},
 	}},
 	{name: "REMOVE and MONITOR end leases", test: "TestVotesWaitForLeases", edits: []edit{
 		{"sentinel/master_list.go", "leases:         c.leases[name],", "leases:         nil,"},
