@@ -49,10 +49,10 @@ type failbackState struct {
 	epoch    quorum.Epoch  // of the latest failback, which does not count toward failover-limit
 	busyAt   time.Duration // the latest maintenance or failover
 	turnAt   time.Duration // when this Sentinel next tries; 0 = no failback is due
-	refusal  string        // of the latest preparation
+	refusal  string        // why the latest preparation was refused, for explanations only
 
-	priorityAt time.Duration // of the latest CONFIG GET
-	priorityOn LinkID
+	priorityAt time.Duration // when the master's priority was last requested
+	priorityOn LinkID        // the connection that carried that request
 }
 
 // readiness is since when a replica process has been in sync and above the master.
@@ -61,7 +61,8 @@ type readiness struct {
 	since time.Duration // 0 = it is not
 }
 
-// stepFailback needs no deadline, because each INFO reply leads here, and a ready replica is polled every second.
+// stepFailback tracks which replicas are ready for a failback, and prepares one when it is due and this Sentinel's turn
+// has come. It needs no deadline, because it runs after each INFO reply, and a ready replica is polled every second.
 func (c *Core) stepFailback(m *master) {
 	s, now := &m.failback, c.now.Mono
 	if m.options.FailbackAfter == 0 {
@@ -99,7 +100,7 @@ func (c *Core) stepFailback(m *master) {
 	c.prepare(m, 0, failoverRequest{coordinated: true, failback: true, to: target.addr})
 }
 
-// failbackRank orders the Sentinels by ID.
+// failbackRank orders the responsive Sentinels by ID, so that they start in turn and do not split the vote.
 func (c *Core) failbackRank(m *master) (rank int) {
 	for _, p := range m.peers {
 		if p.runID < c.myID && !p.sdown && !p.mute() {
@@ -109,6 +110,8 @@ func (c *Core) failbackRank(m *master) (rank int) {
 	return rank
 }
 
+// trackReadiness records since when r has been a fit failback target without interruption. A restart resets that time,
+// so that the master does not move to an unstable server.
 func (c *Core) trackReadiness(r *replica) {
 	by, isCertain := c.outranksMaster(r)
 	isReady := by != "" && isCertain && c.mayTakeOver(r) && c.isFitForMove(r)
@@ -121,7 +124,7 @@ func (c *Core) trackReadiness(r *replica) {
 	}
 }
 
-// hasBetterServer includes servers that are down.
+// hasBetterServer reports whether any replica outranks the master, even one that is down.
 func (c *Core) hasBetterServer(m *master) bool {
 	return slices.ContainsFunc(m.replicas, func(r *replica) bool {
 		by, _ := c.outranksMaster(r)
@@ -129,6 +132,7 @@ func (c *Core) hasBetterServer(m *master) bool {
 	})
 }
 
+// failbackTarget returns the highest-ranked ready replica, or nil. decideFailback may still find an obstacle to it.
 func (c *Core) failbackTarget(m *master) *replica {
 	best := c.bestPlaced(m, func(r *replica) bool { return r.readiness.since != 0 })
 	if best == nil {
@@ -149,6 +153,8 @@ func (r *replica) isNewerThanAnother() (isNewer bool) {
 	return isNewer
 }
 
+// decideFailback returns the obstacle to a failback to target, and the remaining wait. Every responsive peer must have
+// named the same target recently, or Sentinels with different settings would move the master back and forth.
 func (c *Core) decideFailback(m *master, target *replica) (failback.Obstacle, time.Duration) {
 	now := c.now.Mono
 	return failback.State{
@@ -179,7 +185,8 @@ func (c *Core) dueFailback(m *master) *replica {
 	return target
 }
 
-// startFailback ends the preparation. obstacle is why a coordinated failover is not possible, or nil.
+// startFailback starts the election once the preparation has ended, if the same failback is still due. obstacle is why
+// a coordinated failover is not possible, or nil.
 func (c *Core) startFailback(p *preparation, obstacle refusal.Reason) {
 	m, target := p.of, c.dueFailback(p.of)
 	if target == nil || !target.addr.Same(p.want.to) {
@@ -201,7 +208,8 @@ func (c *Core) startFailback(p *preparation, obstacle refusal.Reason) {
 
 func (m *master) failbackHold() failback.Hold { return failback.ParseHold(m.options.FailbackHold) }
 
-// holdIfPlanned runs on the leader, when it announces the new master. successor is nil for an unknown server.
+// holdIfPlanned puts failbacks on hold after a planned switchover, so that none undoes the operator's choice. It runs
+// on the leader, when it announces the new master. successor is nil for an unknown server.
 func (c *Core) holdIfPlanned(m *master, successor *replica, isPlanned bool) {
 	m.options.FailbackHold = ""
 	// A Sentinel that has missed a failover can point the new master back to the former one. That looks
@@ -216,21 +224,25 @@ func (c *Core) holdIfPlanned(m *master, successor *replica, isPlanned bool) {
 	}
 }
 
+// holdPresentServers forbids a failback to the current processes. A server that restarts gets a new run ID, which ends
+// its hold.
 func (m *master) holdPresentServers(epoch uint64) {
 	hold := failback.Hold{Epoch: epoch}
 	m.eachServer(func(i *instance) { hold.Add(i.process.runID) })
 	m.options.FailbackHold = hold.String()
 }
 
-// endOlderHold runs when the master's address changes.
+// endOlderHold drops a hold from an earlier configuration when the master's address changes, because the operator's
+// choice is then obsolete.
 func (m *master) endOlderHold() {
 	if m.failbackHold().Epoch < uint64(m.configEpoch) {
 		m.options.FailbackHold = ""
 	}
 }
 
-// askPeerAboutFailback follows each hello. After a switch it does so briefly even without a better
-// server, because the former master's priority may not be known yet, and the leader may stop next.
+// askPeerAboutFailback requests the failback state of p after each of its hellos, while a better server is known. After
+// a switch it does so briefly even without one, because the former master's priority may not be known yet, and the
+// leader may stop next.
 func (c *Core) askPeerAboutFailback(p *peer) {
 	m := p.of
 	if m.options.FailbackAfter == 0 || !p.connected() || p.link.full() {
@@ -242,6 +254,8 @@ func (c *Core) askPeerAboutFailback(p *peer) {
 	}
 }
 
+// failbackReply merges the failback state from a peer's SENTINEL MASTER reply. Only a leader knows whether its switch
+// was planned or a failback, so the other Sentinels learn that here.
 func (c *Core) failbackReply(p *peer, v resp.Value) {
 	m, fields := p.of, reply.FieldsOf(v.Unfold())
 	hold := failback.ParseHold(cmp.Or(fields[failbackHoldWordField], fields[failbackHoldField]))
@@ -263,6 +277,7 @@ func (c *Core) failbackReply(p *peer, v resp.Value) {
 	}
 }
 
+// failback adds the fields of SENTINEL MASTER that peers read in failbackReply.
 func (t printer) failback(m *master) {
 	if m.options.FailbackAfter == 0 {
 		return
@@ -279,6 +294,7 @@ func (t printer) failback(m *master) {
 	}
 }
 
+// cannotRank reports whether this Sentinel cannot compare some replica with the master, whose priority is unknown.
 func (c *Core) cannotRank(m *master) bool {
 	return slices.ContainsFunc(m.replicas, func(r *replica) bool {
 		_, isCertain := c.outranksMaster(r)
@@ -286,7 +302,8 @@ func (c *Core) cannotRank(m *master) bool {
 	})
 }
 
-// askMasterPriority repeats its query as often as INFO, which has no priority for a master.
+// askMasterPriority requests the master's replica-priority with CONFIG GET, because a master's INFO omits it. It does
+// so once per INFO period and on each new connection.
 func (c *Core) askMasterPriority(m *master) {
 	s, cn := &m.failback, &m.link.cmd
 	isCurrent := s.priorityOn == cn.id && c.now.Mono < s.priorityAt+c.params.InfoPeriod
@@ -297,6 +314,7 @@ func (c *Core) askMasterPriority(m *master) {
 	c.sendNow(cn, pending{is: sendPriorityQuery, inst: &m.instance}, []string{m.rename("CONFIG"), "GET", "replica-priority"})
 }
 
+// priorityReply records the master's replica-priority from the reply to CONFIG GET.
 func (c *Core) priorityReply(l *link, m *master, v resp.Value) {
 	priority, err := strconv.Atoi(reply.FieldsOf(v.Unfold())["replica-priority"])
 	// After a switch, the link belongs to the former master.
@@ -305,7 +323,7 @@ func (c *Core) priorityReply(l *link, m *master, v resp.Value) {
 	}
 }
 
-// failback says when the master will move back, or why it will not.
+// failback explains when the master will move back, or why it will not.
 func (e explainer) failback() []status.Reason {
 	c, m := e.c, e.m
 	if m.options.FailbackAfter == 0 {

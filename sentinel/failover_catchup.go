@@ -18,8 +18,8 @@ import (
 //
 // Rule: G-27, G-28, G-29.
 
-// catchUpMargin, added to down-after, bounds the wait below a proxy's default hold
-// time (P-54), so that held writers get no error.
+// catchUpMargin, added to down-after, keeps the wait shorter than a proxy's default hold time, so that the writers
+// which a proxy holds get no error (P-54).
 const catchUpMargin = time.Second
 
 // catchUp is the state of that wait. The zero value is no wait.
@@ -34,7 +34,8 @@ type catchUp struct {
 	progressAt   time.Duration // when that last decreased; 0 = never
 }
 
-// needsCatchUp reports whether the attempt moves a master whose writers proxies hold.
+// needsCatchUp reports whether the attempt is a plain manual failover of a master with proxies. A cluster does its own
+// catch-up, and a master that has become a replica accepts no writes.
 func (c *Core) needsCatchUp(m *master) bool {
 	if !m.failover.kind.waitsForCatchUp() || !m.usesLeases() {
 		return false
@@ -42,7 +43,7 @@ func (c *Core) needsCatchUp(m *master) bool {
 	return !m.ofCluster() && m.role == replication.Master
 }
 
-// catchUpEnd is when the wait ends.
+// catchUpEnd is when the wait ends: when the selection times out, or before the proxies stop holding their writers.
 func (c *Core) catchUpEnd(m *master) time.Duration {
 	return min(c.selectEnd(m), m.failover.stateSince+m.downAfter+catchUpMargin)
 }
@@ -55,7 +56,8 @@ func (c *Core) catchUpDue(m *master) time.Duration {
 	return farAway
 }
 
-// noteCatchUpTarget takes the target from the master's INFO, requested at askedAt.
+// noteCatchUpTarget records the master's offset from the first INFO that was requested after the election. An earlier
+// one could miss writes that proxies have acknowledged, and a loading server has no final offset.
 //
 // Rule: G-27.
 func (c *Core) noteCatchUpTarget(m *master, askedAt time.Duration) {
@@ -106,7 +108,7 @@ func (c *Core) awaitCatchUp(m *master) bool {
 			"Retry when replication has recovered, select another replica with TO, or add FORCE to accept the loss",
 			m.name, ms(c.now.Mono-f.stateSince), w.shortfall(r)))
 		c.event(event.FailoverAbortSlaveTimeout, &m.instance, "")
-		// The Sentinels confirm the master at once, which releases the writers (P-28).
+		// The Sentinels then confirm the master in a new epoch, so that proxies get leases again (P-28).
 		c.endAttempt(m)
 		return true
 	}
@@ -125,7 +127,7 @@ func (w *catchUp) noteProgress(r *replica, now time.Duration) {
 	w.missingBytes = missing
 }
 
-// sourceGone says why r cannot get the missing writes from m, or NoExcuse if it still can.
+// sourceGone returns why r cannot get the missing writes from m, or NoExcuse if it still can.
 func (m *master) sourceGone(r *replica) refusal.Excuse {
 	w := &m.failover.catchUp
 	switch {
@@ -149,7 +151,7 @@ func (c *Core) anyCaughtUp(m *master) bool {
 	return false
 }
 
-// pollCatchUp polls the candidate faster than the selection does: writers are waiting.
+// pollCatchUp polls the candidate faster than the selection does, because writers are waiting.
 func (c *Core) pollCatchUp(m *master, r *replica) {
 	f := &m.failover
 	f.catchUp.waiting = true

@@ -7,27 +7,24 @@ import (
 	"gosentinel/sentinel/event"
 )
 
-// A node of a Redis Cluster that somebody monitors as if it were a master of
-// its own is followed, not failed over: the cluster promotes replicas itself,
-// and answers SLAVEOF with an error. Nothing is ever sent to a node that would
-// change it; once the cluster has switched, an election settles on the node that
-// it has promoted.
+// A Redis Cluster node that is monitored as a plain master is tracked, but not failed over, because the cluster
+// promotes replicas itself and rejects SLAVEOF. The Sentinels never reconfigure such a node. Once the cluster has
+// switched, an election adopts the node that it has promoted.
 //
 // Rule: E-82, E-83.
 
-// isNode reports whether i says that it is a node of a Redis Cluster.
+// isNode reports whether i is a Redis Cluster node, by its INFO or because it is monitored as part of a shard.
 func (i *instance) isNode() bool { return i.info.Cluster || i.of.shard != nil }
 
-// ofCluster reports whether m is a node, as far as is known: while it has not
-// said so itself, whether its replicas are. One node among them proves nothing:
-// an address can be given to somebody else's.
+// ofCluster reports whether m is known to be a cluster node. Until m has replied to INFO, all the replicas that have
+// replied must be nodes. One is not enough, because a replica's address may have been reassigned to a node.
 //
 // Rule: E-82.
 func (m *master) ofCluster() bool {
 	if m.shard != nil {
 		return true
 	}
-	// What it says of itself goes before what its replicas say.
+	// The master's own INFO takes precedence over that of its replicas.
 	if m.infoAt != never {
 		return m.isNode()
 	}
@@ -51,8 +48,8 @@ func (m *master) isOnlyWatched() bool {
 	return m.options.ClusterFailover == "watch"
 }
 
-// nodePeriod is how often a node is asked for INFO at least: what the cluster
-// does is seen by nothing else.
+// nodePeriod is the longest interval between two INFO requests to a cluster node. It is short, because the cluster
+// promotes nodes without notifying the Sentinels.
 //
 // Rule: E-82.
 func (c *Core) nodePeriod(i *instance) time.Duration {
@@ -68,7 +65,8 @@ func (c *Core) nodePeriod(i *instance) time.Duration {
 	return 2 * time.Second
 }
 
-// tellNode logs, once, that an instance is a node, and what that means here.
+// tellNode logs once that an instance outside a monitored cluster is a cluster node, so that the operator knows why the
+// Sentinels leave it unchanged.
 //
 // Rule: E-82.
 func (c *Core) tellNode(i *instance) {
@@ -82,8 +80,8 @@ func (c *Core) tellNode(i *instance) {
 	i.node = i.isNode()
 }
 
-// orderedNode takes the answer to that. It proves nothing: a node that says OK may not be
-// elected, and one that refuses may just have been.
+// orderedNode handles the reply to CLUSTER FAILOVER. It only records an error, because the reply proves nothing: a node
+// that replies OK may lose the cluster's election, and one that refuses may just have won it.
 //
 // Rule: CL-35.
 func (c *Core) orderedNode(i *instance, v resp.Value) {

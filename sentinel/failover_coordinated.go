@@ -11,22 +11,20 @@ import (
 	"gosentinel/sentinel/event"
 )
 
-// In a coordinated failover the master itself hands over: it holds its writers back
-// until the chosen replica has all that it has, makes itself a replica of that one
-// and lets it take over. So no acknowledged write is lost, and should we die in
-// between, the two go on without us, and another Sentinel adopts what has become of
-// it (G-30). The leader makes the pause short by asking the replica, which would
-// tell its master only once a second how far it is, to do so at once.
+// In a coordinated failover, the master performs the switchover. It pauses its writers until the target replica has all
+// its data, becomes a replica of the target, and promotes it. No acknowledged write is lost. If the leader crashes
+// meanwhile, the two servers continue, and another Sentinel adopts the result (G-30). A replica acknowledges its offset
+// only once a second, so the leader shortens the pause by requesting acknowledgements.
 
 // handingOver is the progress of a coordinated failover. The zero value is none.
 type handingOver struct {
 	step     handoverStep
 	since    time.Duration        // when it began; TIMEOUT counts from here
 	accepted bool                 // the master has replied to the command of this step
-	ackLink  LinkID               // on which the replica is asked to tell its master how far it is
+	ackLink  LinkID               // carries REPLCONF GETACK to the target replica
 	paused   bool                 // the master was sent CLIENT PAUSE, and did not refuse it
-	saving   bool                 // the replica has taken over, and is rewriting its configuration
-	pausedAt time.Duration        // when that was last sent
+	saving   bool                 // the target is the master now, and is rewriting its configuration
+	pausedAt time.Duration        // when CLIENT PAUSE was last sent
 	leadEnd  time.Duration        // when the pause has lasted for pauseLead
 	target   replication.Position // the master's, as reported after the command of this step (G-36)
 	blocked  blockedClients
@@ -47,10 +45,9 @@ const (
 )
 
 const (
-	// handoverMargin is how much longer than its own timeout the master may take:
-	// it looks at that ten times a second.
+	// handoverMargin is how far the master may exceed its TIMEOUT, which it checks only ten times a second.
 	handoverMargin = 500 * time.Millisecond
-	handoverLook   = 100 * time.Millisecond // how often the master is asked meanwhile (G-18)
+	handoverLook   = 100 * time.Millisecond // the master's INFO period during a switchover (G-18)
 	// handoverRoundTrips covers the master's connection to the replica after the catch-up: TCP, TLS, the
 	// replication handshake, and the INFO that shows the result. That takes about eight.
 	handoverRoundTrips = 10
@@ -59,13 +56,13 @@ const (
 	catchUpRoundTrips = 3
 )
 
-// awaitsHandover reports whether a master has been asked to hand over, and it is not
-// known what has come of it.
+// awaitsHandover reports whether this Sentinel has begun a switchover whose result is not known yet.
 func (f *failover) awaitsHandover() bool {
 	return f.kind.coordinates() && f.state == stateWaitPromotion
 }
 
-// askToHandOver begins the switchover by pausing the writers of m.
+// askToHandOver begins the switchover: it pauses the writers of m, opens the connection for acknowledgement requests,
+// and polls m for the offset at which it has paused.
 //
 // Rule: G-16, G-24.
 func (c *Core) askToHandOver(m *master) {
@@ -79,12 +76,12 @@ func (c *Core) askToHandOver(m *master) {
 	c.askAfterCommand(&m.instance)
 }
 
-// sendFailover has m hand over to the chosen replica in the time that is left.
+// sendFailover sends FAILOVER to m with the remaining timeout, if this Sentinel is still the leader.
 //
 // Rule: G-17.
 func (c *Core) sendFailover(m *master) {
 	f := &m.failover
-	// It compares texts: the replica is named as it lists it itself.
+	// The master compares addresses as text, so the command must name the replica as the master's INFO does.
 	as := m.listed(f.promoted)
 	if as == nil {
 		c.giveUpHandover(m, "the replica has disconnected from the master", false)
@@ -108,8 +105,8 @@ func (c *Core) askMaster(m *master, step handoverStep, cmd ...string) {
 	c.askAnew(&f.promoted.instance)
 }
 
-// askForAck has the replica that takes over tell its master how far it is. It never
-// answers that, so it is asked on a link of its own.
+// askForAck makes the switchover target acknowledge its offset to the master now. REPLCONF GETACK gets no reply, so on
+// the command connection it would misalign the replies to later commands.
 //
 // Rule: G-18.
 func (c *Core) askForAck(r *replica) {
@@ -118,8 +115,8 @@ func (c *Core) askForAck(r *replica) {
 	}
 }
 
-// endAck releases what a coordinated failover holds: the link on which the replica
-// is asked to acknowledge, and the pause on the master.
+// endAck releases what a coordinated failover holds: the connection for acknowledgement requests, and the pause on the
+// master.
 func (c *Core) endAck(m *master) {
 	h := &m.failover.handing
 	if h.ackLink != 0 {
@@ -132,7 +129,8 @@ func (c *Core) endAck(m *master) {
 	}
 }
 
-// failoverReply takes the reply of m to the command of the current step.
+// failoverReply handles the reply of m to the command of the current step. A refused pause only causes a warning,
+// because no write depends on it. Any other error aborts the switchover.
 //
 // Rule: G-20, G-24.
 func (c *Core) failoverReply(m *master, v resp.Value) {
@@ -152,13 +150,14 @@ func (c *Core) failoverReply(m *master, v resp.Value) {
 			"Allow +client|pause and +client|unpause. It replied %s", m.name, c.words(m.link, v.Str)))
 		h.accepted, h.paused = true, false
 	default:
-		h.step = stepPausing // it has changed nothing
+		h.step = stepPausing // the rejected command changed nothing, so nothing must be undone
 		c.giveUpHandover(m, "the master replied "+c.words(m.link, v.Str), false)
 	}
 }
 
-// considerHandover takes INFO of m, asked for at askedAt, which is being asked to
-// hand over or was left in the middle of that.
+// considerHandover handles an INFO reply of m that was requested at askedAt. During a switchover, it records the offset
+// that the target must reach, or detects that FAILOVER has timed out. After an aborted one, it repeats FAILOVER ABORT
+// until m reports no FAILOVER, because the writers of m stay paused until then.
 //
 // Rule: G-20, G-21.
 func (c *Core) considerHandover(m *master, askedAt time.Duration) {
@@ -167,7 +166,7 @@ func (c *Core) considerHandover(m *master, askedAt time.Duration) {
 	over := m.info.Failover <= replication.NoFailover
 	if f.awaitsHandover() {
 		switch h := &f.handing; {
-		case !h.accepted || askedAt < f.sentAt:
+		case !h.accepted || askedAt < f.sentAt: // this INFO may predate the command
 		case h.step == stepFailover && over && m.role == replication.Master:
 			c.giveUpHandover(m, textNotCaughtUp, false)
 		case h.step == stepPausing, h.step == stepDemoting && m.role == replication.Replica:
@@ -179,7 +178,7 @@ func (c *Core) considerHandover(m *master, askedAt time.Duration) {
 		return
 	}
 	switch {
-	case m.abortedAt == never || askedAt < m.abortedAt:
+	case m.abortedAt == never || askedAt < m.abortedAt: // no abort is pending, or this INFO predates it
 	case over:
 		m.abortedAt = never
 	default:
@@ -217,7 +216,8 @@ func (h *handingOver) awaitsReplica() bool {
 	return h.accepted && h.blocked.listedOn == 0 && (h.step == stepPausing || h.step == stepDemoting)
 }
 
-// handoverEnd is when the current step must be over.
+// handoverEnd is when the current step times out. It allows for the round trips that the leader needs to see the
+// result.
 func (f *failover) handoverEnd() time.Duration {
 	if f.handing.step == stepPausing && f.handing.awaitsReplica() {
 		return max(f.catchUpLimit()+catchUpRoundTrips*f.handing.roundTrip, f.handing.leadEnd+1)
@@ -242,7 +242,7 @@ func (c *Core) watchHandover(m *master) {
 		c.tryNext(m, "it became unreachable after the master had switched over to it")
 	case gone:
 		c.giveUpHandover(m, "the replica is unreachable", true)
-	case r.role == replication.Master: // what it says next ends the wait
+	case r.role == replication.Master: // its next INFO completes the switchover
 	case c.now.Mono < f.handoverEnd():
 		c.continueHandover(m)
 	case !m.connected():
@@ -254,7 +254,7 @@ func (c *Core) watchHandover(m *master) {
 	}
 }
 
-// continueHandover sends what is due in a coordinated failover that is still in time.
+// continueHandover renews the pause and sends the next command of a switchover that has not timed out.
 //
 // Rule: G-17, G-24, G-36, G-38.
 func (c *Core) continueHandover(m *master) {
@@ -278,6 +278,7 @@ func (c *Core) continueHandover(m *master) {
 	}
 }
 
+// handoverDue is when watchHandover has work to do without an input.
 func (c *Core) handoverDue(m *master) time.Duration {
 	f := &m.failover
 	if f.promoted.role == replication.Master {
@@ -286,9 +287,9 @@ func (c *Core) handoverDue(m *master) time.Duration {
 	return min(f.handoverEnd(), m.renewalDue(), c.nextOf(f.handing.leadEnd))
 }
 
-// giveUpHandover ends a coordinated failover that has come to nothing. The master
-// goes on as it was, if need be because it is told to. That is no failure of the
-// replica's nor of ours, so another attempt may begin at once.
+// giveUpHandover aborts a coordinated failover and leaves m as the master, undoing its demotion if necessary. abort
+// says that m may still be running FAILOVER, which must then be aborted too. This counts as a failure of neither the
+// replica nor this Sentinel, so another attempt may start immediately.
 //
 // Rule: G-20.
 func (c *Core) giveUpHandover(m *master, why string, abort bool) {
@@ -296,7 +297,7 @@ func (c *Core) giveUpHandover(m *master, why string, abort bool) {
 	c.logLine(event.LevelWarning, "Coordinated failover of '"+m.name+"' aborted: "+why)
 	step := f.handing.step
 	if step == stepFailover && f.handing.accepted || step == stepPromoting {
-		f.promoted.unconfirmedPromotion = true // it may become a master yet
+		f.promoted.unconfirmedPromotion = true // it may still become a master
 	}
 	if step >= stepDemoting {
 		c.undoDemotion(m)
@@ -309,9 +310,8 @@ func (c *Core) giveUpHandover(m *master, why string, abort bool) {
 	}
 }
 
-// abortFailover ends a FAILOVER that m is in the middle of, and has it asked what
-// came of that. Should the replica have taken over meanwhile, m answers with an
-// error and nothing changes.
+// abortFailover sends FAILOVER ABORT to m and polls it for the result. That is safe if the replica has become the
+// master meanwhile: m then replies with an error, and nothing changes.
 //
 // Rule: G-21.
 func (c *Core) abortFailover(m *master) {

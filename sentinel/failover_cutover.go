@@ -30,7 +30,8 @@ type leftSeed struct {
 // adoptedFromFormat begins the saved word, which continues with the server's address.
 const adoptedFromFormat = "1;"
 
-// seedLeftFor returns what to remember when the Sentinels switch from m to addr.
+// seedLeftFor returns what to remember when the Sentinels switch from m to addr. That is nothing unless m may be the
+// target of a migration: a single server that has never been seen as the master of a group.
 func (c *Core) seedLeftFor(m *master, addr replication.Addr) leftSeed {
 	switch {
 	case m.copies.history.Known(), m.ofCluster(), m.wantsSync(), c.expectsSupervisors(m):
@@ -41,11 +42,12 @@ func (c *Core) seedLeftFor(m *master, addr replication.Addr) leftSeed {
 	return leftSeed{addr: m.addr, isWitnessed: m.ballot.Epoch == m.configEpoch}
 }
 
+// isWitnessedSeed reports whether r is the configured server, and this Sentinel voted to adopt its source instead.
 func (r *replica) isWitnessedSeed() bool {
 	return r.of.left.isWitnessed && r.addr.Same(r.of.left.addr)
 }
 
-// considerCutOver runs after each INFO of r.
+// considerCutOver records when an operator has promoted the configured server. It runs after each INFO of r.
 func (c *Core) considerCutOver(m *master, r *replica) {
 	if !r.isWitnessedSeed() {
 		return
@@ -54,7 +56,7 @@ func (c *Core) considerCutOver(m *master, r *replica) {
 	// A server that has restarted as a master may have old data.
 	case r.role != replication.Master, !r.process.wasReplica, !m.copies.history.Recent(r.info.ReplID2):
 		m.left.promotedAt = 0
-	case m.left.promotedAt != 0:
+	case m.left.promotedAt != 0: // already recorded
 	// A leader's promotion is an ordinary failover, which must demote the old master.
 	case m.failover.state != stateNone, c.awaitsLeader(m), r.tried, r.unconfirmedPromotion:
 	default:
@@ -74,7 +76,7 @@ func (m *master) cutOverTarget() *replica {
 	return r
 }
 
-// cutOverSince is from when an election is needed to return to that server, or never.
+// cutOverSince is from when an election is needed to return to the promoted configured server, or never.
 func (m *master) cutOverSince() time.Duration {
 	if m.cutOverTarget() == nil {
 		return never
@@ -120,6 +122,8 @@ func (c *Core) forgetSource(m *master) {
 	m.former = nil
 }
 
+// savedAdoptedFrom returns the value of adopted-from for the state file, so that a restarted Sentinel does not demote
+// the configured server after a cutover. It is "" once another switch has begun.
 func (c *Core) savedAdoptedFrom(m *master) string {
 	if !m.left.isWitnessed || !m.current().Same(m.addr) {
 		return ""
@@ -127,6 +131,7 @@ func (c *Core) savedAdoptedFrom(m *master) string {
 	return adoptedFromFormat + c.replicaName(m.left.addr)
 }
 
+// loadAdoptedFrom restores what savedAdoptedFrom has saved. It ignores an unknown format.
 func (c *Core) loadAdoptedFrom(m *master) {
 	name, isKnownFormat := strings.CutPrefix(m.options.AdoptedFrom, adoptedFromFormat)
 	if !isKnownFormat {

@@ -32,7 +32,8 @@ type diskSwitchover struct {
 	elections int
 }
 
-// stepDiskSwitchover needs no deadline, because each INFO reply leads here.
+// stepDiskSwitchover schedules and prepares a switchover while the master's disk is stalled. It needs no deadline,
+// because it runs after each INFO reply.
 func (c *Core) stepDiskSwitchover(m *master) {
 	s := &m.diskSwitchover
 	if !m.process.fsyncs.Stalled() {
@@ -59,8 +60,11 @@ func (m *master) diskSwitchoverRequest() failoverRequest {
 	return failoverRequest{coordinated: true, stalledDisk: true, timeout: selectMax}.adaptedTo(m)
 }
 
+// leavesStalledDisk reports whether a stalled disk causes a switchover. Only these groups guarantee a bound on data
+// loss.
 func (m *master) leavesStalledDisk() bool { return m.synchronous() || m.process.supervised }
 
+// wantsDiskSwitchover reports whether the stall justifies a switchover now, and a replica is eligible for it.
 func (c *Core) wantsDiskSwitchover(m *master) bool {
 	switch {
 	case !m.leavesStalledDisk(), m.isOnlyWatched(), !m.process.fsyncs.Persistent():
@@ -76,8 +80,8 @@ func (c *Core) wantsDiskSwitchover(m *master) bool {
 	return c.manualDecision(m, &want).replica() != nil
 }
 
-// votersWithoutStalledDisks assumes that each stalled server shares its disk with one Sentinel.
-// Different addresses do not rule that out, for example in containers.
+// votersWithoutStalledDisks estimates how many Sentinels can still save a vote. It assumes that each stalled server
+// shares its disk with one Sentinel. Different addresses do not rule that out, for example in containers.
 func (c *Core) votersWithoutStalledDisks(m *master) int {
 	voters := c.usable(m)
 	m.eachServer(func(i *instance) {
@@ -89,7 +93,8 @@ func (c *Core) votersWithoutStalledDisks(m *master) int {
 	return voters
 }
 
-// diskSwitchoverRank orders the Sentinels by ID, except that those on the master's host come last.
+// diskSwitchoverRank orders the Sentinels by ID, so that they do not split the vote. Those on the master's host come
+// last, because they may share its stalled disk.
 func (c *Core) diskSwitchoverRank(m *master) (rank int) {
 	if m.addr.HasIP(c.announcedHost()) || c.ownIPs[m.addr.IP] {
 		rank = m.voters()
@@ -111,7 +116,8 @@ func (c *Core) givesWayToRival(m *master) bool {
 	})
 }
 
-// startDiskSwitchover ends the preparation. obstacle is why a coordinated failover is not possible, or nil.
+// startDiskSwitchover starts the election once the preparation has ended, unless it is no longer needed. obstacle is
+// why a coordinated failover is not possible, or nil.
 func (c *Core) startDiskSwitchover(m *master, want failoverRequest, obstacle refusal.Reason) {
 	if !c.wantsDiskSwitchover(m) {
 		return // the disk has recovered, or a peer was first

@@ -10,24 +10,22 @@ import (
 	"gosentinel/sentinel/internal/cmdargs"
 )
 
-// A master that follows one of its replicas, which says that it is a master, has
-// handed over: a FAILOVER was sent to the server, an operator has changed both
-// roles, or a cluster has promoted one of its nodes. It has given its data up for
-// that of its successor, so nothing can be lost by following it, and any other
-// choice would lose what the successor has taken since. An ordinary election
-// settles on it, without an outage.
+// A master has handed over if it replicates from one of its replicas, and that successor reports the master role. The
+// cause is a FAILOVER command, an operator who changed both roles, or a cluster's promotion. The master has replaced
+// its data with the successor's, so adopting the successor loses nothing, whereas any other choice would lose the
+// writes that the successor has accepted since. An ordinary election adopts it, without an outage.
 //
 // Rule: G-30, E-82.
 
 // handoverState tracks a master that runs a FAILOVER command or is being made a master again.
 type handoverState struct {
-	handing      replication.FailoverState // of a FAILOVER of its own …
-	handingSince time.Duration             // … since then
-	abortedAt    time.Duration             // when it was told to end one, while it has not said that it has; never = it has
-	reinstated   bool                      // it was told to be a master again, and has not said so yet
+	handing      replication.FailoverState // master_failover_state in the latest INFO
+	handingSince time.Duration             // when that state last changed
+	abortedAt    time.Duration             // when FAILOVER ABORT was sent; never = no abort awaits confirmation
+	reinstated   bool                      // it was sent SLAVEOF NO ONE, and has not reported the master role yet
 }
 
-// successor is the replica that has taken m's place, nil if there is none.
+// successor returns the replica that has replaced m as the master, or nil.
 //
 // Rule: G-30, E-82.
 func (c *Core) successor(m *master) *replica {
@@ -37,8 +35,8 @@ func (c *Core) successor(m *master) *replica {
 	return c.automaticDecision(m).successor
 }
 
-// followSince is from when m is to be left for its successor; never = there is
-// none.
+// followSince is from when an election is needed to adopt the successor of m, or never. The delays give a live leader
+// time to announce its own switchover.
 //
 // Rule: G-32, E-82.
 func (c *Core) followSince(m *master) time.Duration {
@@ -46,11 +44,11 @@ func (c *Core) followSince(m *master) time.Duration {
 	if r == nil {
 		return never
 	}
-	// Both must have happened: m follows it, and it is a master.
+	// The handover is complete when both servers have changed their roles.
 	since := max(m.roleSince, r.roleSince)
 	switch {
-	// Whom all other nodes take for the owner is one, whatever the old one says. Right after a switch
-	// both say for a moment that they are.
+	// In a shard, the owner of the slots is the master, whatever the old master reports. Just after a switch both
+	// briefly claim the role, so the adoption waits.
 	case m.shard != nil && c.now.Mono-m.switched.at < 5*time.Second:
 		return r.roleSince + adoptAfter
 	case m.shard != nil:
@@ -60,25 +58,23 @@ func (c *Core) followSince(m *master) time.Duration {
 	case m.ofCluster():
 		return since
 	case c.now.Mono-m.infoAt > 2*fastInfo:
-		return never // it does not answer: an outage, whose failover knows whom to take (G-34)
+		return never // m is unresponsive, and the ordinary failover prefers the successor (G-34)
 	case c.now.Mono < c.foreignLeaderEnd(m):
 		return since + foreignAdoptAfter
-	// A leader that is alive is about to announce it. One that we have voted for and whose lock has
-	// ended, which the caller waits for, is not.
+	// The caller waits for the lock of this vote to end. The leader then counts as dead, so no delay is needed.
 	case c.hasUnfinishedVoteForPeer(m):
 		return since
 	}
 	return since + adoptAfter
 }
 
-// mostEchoes bounds the hellos of ours that a channel has yet to send back: some are
-// published while we do not listen.
+// mostEchoes bounds how many of this Sentinel's hellos are expected back on a channel. Those that are published while
+// it is not subscribed never return.
 const mostEchoes = 2
 
-// hearEcho takes a hello of our own from the channel of a master. We publish to each
-// instance, and a replica passes on what is published at its master: one more than we
-// have published there says that the master follows somebody now. INFO, which would
-// tell that in up to ten seconds, tells it at once.
+// hearEcho handles one of this Sentinel's own hellos, received on a master's channel. The Sentinel publishes on every
+// server, and a replica relays what is published on its master. An extra echo therefore suggests that the master has
+// become a replica. An immediate INFO confirms that up to ten seconds before the periodic one.
 //
 // Rule: G-31.
 func (c *Core) hearEcho(master []byte, from *instance) {
@@ -91,17 +87,17 @@ func (c *Core) hearEcho(master []byte, from *instance) {
 	}
 }
 
-// adoptAfter is how long a successor must have the place before ours stand for an
-// election: a leader that is alive announces it.
+// adoptAfter is how long a successor must have been the master before an election adopts it. A live leader announces
+// its own switchover within that time.
 const adoptAfter = time.Second
 
 // foreignAdoptAfter replaces adoptAfter while a Valkey Sentinel leads. It polls the
 // new master only once a second, and does not renew its votes meanwhile.
 const foreignAdoptAfter = 4 * time.Second
 
-// foreignLeaderEnd is until when a live peer that is not gosentinel, and that has
-// our vote, may be running a coordinated failover of m; never if there is none. It
-// gives the master failover-timeout to hand over.
+// foreignLeaderEnd is until when a live peer that is not gosentinel, and that has this Sentinel's vote, may be running
+// a coordinated failover of m. It is never if there is no such peer. Valkey's Sentinel gives the master all of
+// failover-timeout for the switchover.
 //
 // Rule: G-37.
 func (c *Core) foreignLeaderEnd(m *master) time.Duration {
@@ -112,8 +108,8 @@ func (c *Core) foreignLeaderEnd(m *master) time.Duration {
 	return m.ballot.CastAt() + m.failoverTimeout + foreignAdoptAfter
 }
 
-// peerIsHandingOver reports whether such a peer's coordinated failover shows in the
-// INFO of m. No other election starts meanwhile, unless m goes down.
+// peerIsHandingOver reports whether the INFO of m shows a coordinated failover that a Valkey Sentinel leads. That
+// leader does not renew its votes, so another election could interrupt it. None starts unless m goes down.
 //
 // Rule: G-37.
 func (c *Core) peerIsHandingOver(m *master) bool {
@@ -121,12 +117,11 @@ func (c *Core) peerIsHandingOver(m *master) bool {
 	return showsHandover && c.now.Mono < c.foreignLeaderEnd(m)
 }
 
-// handoverWatch is how long after its last vote request somebody who leads is thought
-// to be having a master hand over.
+// handoverWatch is how long after its last vote request a leader is assumed to be running a switchover.
 const handoverWatch = 10 * time.Second
 
-// mayBeHandingOver reports whether m, which is up, may have been asked to hand over
-// by somebody whom we have voted for.
+// mayBeHandingOver reports whether m is up and a peer that has this Sentinel's vote may be running a switchover of it.
+// An election for a master that is up suggests one.
 //
 // Rule: G-31.
 func (c *Core) mayBeHandingOver(m *master) bool {
@@ -138,8 +133,8 @@ func (c *Core) hasUnfinishedVoteForPeer(m *master) bool {
 	return m.ballot.Unfinished(m.configEpoch) && m.ballot.Vote != c.self() && m.ballot.Vote != ""
 }
 
-// mayBePausedUntil is until when m, which has handed over during an election whose
-// result is unknown, may still be paused by that election's leader; never otherwise.
+// mayBePausedUntil is until when a leader may keep m paused, if m has become a replica during an election whose result
+// is unknown. Otherwise it is never.
 //
 // Rule: G-37.
 func (m *master) mayBePausedUntil() time.Duration {
@@ -149,9 +144,8 @@ func (m *master) mayBePausedUntil() time.Duration {
 	return m.roleSince + handoverWatch
 }
 
-// parksHellos reports whether i, which hands over, would let a hello wait until that
-// is done, and with it all that follows on its link: then a master that is well
-// looks dead.
+// parksHellos reports whether i may be paused for a switchover, and must therefore be sent no hello. PUBLISH would
+// block, and so would every PING behind it on the connection, which would make a healthy server look down.
 //
 // Rule: G-17, G-35.
 func (c *Core) parksHellos(i *instance) bool {
@@ -166,7 +160,8 @@ func (c *Core) parksHellos(i *instance) bool {
 	return isPausedByThisSentinel || c.mayBeHandingOver(m) || c.now.Mono < m.mayBePausedUntil()
 }
 
-// parkedUntil is when parksHellos may change without an input: INFO tells all else.
+// parkedUntil is when the result of parksHellos may change without an input. It is farAway if only a reply can change
+// it.
 func (c *Core) parkedUntil(i *instance) time.Duration {
 	if i.info.Failover > replication.NoFailover || i.awaitsUnpause() || i.of.failover.awaitsHandover() || i.of.failover.awaitsNode() {
 		return farAway
@@ -177,9 +172,8 @@ func (c *Core) parkedUntil(i *instance) time.Duration {
 	return i.of.ballot.HeardAt() + handoverWatch
 }
 
-// A FAILOVER that hangs keeps its writers waiting for ever: once the master has made
-// itself a replica, nothing but the answer of the one that is to take over ends
-// it. The longest is allowed to wait for a replica that is behind.
+// A stuck FAILOVER pauses writers indefinitely: once the master has become a replica, only the target's reply ends it.
+// These are the limits for its two phases. The wait for a lagging replica may last longer than the longest TIMEOUT.
 //
 // Rule: G-35.
 const (
@@ -187,15 +181,15 @@ const (
 	stuckWaiting    = (cmdargs.MaxTimeout + 10000) * time.Millisecond
 )
 
-// stuckSince is from when a FAILOVER of m's own is to be ended; never = there is
-// none that is known.
+// stuckSince is from when an election is needed to end a stuck switchover of m. It is never if no recent INFO shows
+// one.
 //
 // Rule: G-35.
 func (c *Core) stuckSince(m *master) time.Duration {
 	switch {
 	case m.sdown || c.now.Mono-m.infoAt > 2*fastInfo:
 		return never
-	// Who leads since then may have ended it: the next INFO tells.
+	// A leader that has requested votes since the last INFO may have ended it already.
 	case m.ballot.Vote != c.self() && m.ballot.Unfinished(m.configEpoch) && m.infoAt <= m.ballot.HeardAt():
 		return never
 	case c.peerIsHandingOver(m):
@@ -213,15 +207,15 @@ func (c *Core) stuckSince(m *master) time.Duration {
 	return never
 }
 
-// mayBeLeftByLeader reports whether the FAILOVER of m began during the attempt of
-// another Sentinel that has our unfinished vote.
+// mayBeLeftByLeader reports whether the FAILOVER of m began during the attempt of a peer that has this Sentinel's
+// unfinished vote. That peer then probably sent it.
 func (c *Core) mayBeLeftByLeader(m *master) bool {
 	votedAt := m.ballot.CastAt()
 	return c.hasUnfinishedVoteForPeer(m) && m.handingSince >= votedAt && m.handingSince < votedAt+handoverWatch
 }
 
-// endStuck ends a FAILOVER of m's own that hangs, if both have said since the
-// election that nobody has taken over, and reports whether it has.
+// endStuck ends a stuck switchover, which releases the writers of m, and reports whether the attempt has ended. It
+// first needs INFO from after the election, from m and its target, to show that the target has not become the master.
 //
 // Rule: G-35.
 func (c *Core) endStuck(m *master) bool {
@@ -254,8 +248,8 @@ func (c *Core) endStuck(m *master) bool {
 	return true
 }
 
-// selectSuccessor chooses the successor by what it and m have said since the
-// election.
+// selectSuccessor selects the server that has replaced m, once INFO from after the election confirms the handover.
+// Without a successor, it ends a stuck switchover or aborts at the timeout. It never promotes another replica.
 //
 // Rule: G-32, G-33, G-35, E-82, E-50.
 func (c *Core) selectSuccessor(m *master) {
@@ -274,7 +268,7 @@ func (c *Core) selectSuccessor(m *master) {
 	}
 	c.event(event.FailoverAbortNoGoodSlave, &m.instance, "")
 	c.endAttempt(m)
-	// No try of ours has failed, only a sign was not confirmed: so a second, not 2·ft (E-82).
+	// No promotion has failed, so the pause is one second instead of two failover timeouts (E-82).
 	m.election.pauseBriefly(c.now.Mono + time.Second)
 }
 

@@ -13,14 +13,14 @@ import (
 	"gosentinel/sentinel/internal/refusal"
 )
 
-// Bounds of a manual failover (E-62, E-63).
+// A manual failover tries at most manualEpochs epochs, and waits at most manualHeldMax for another Sentinel's failover,
+// because an operator is waiting (E-62, E-63).
 const (
 	manualEpochs  = 3
 	manualHeldMax = 2 * time.Second
 )
 
-// manualFailover begins the failover that an operator asked for, and that nothing
-// speaks against (see failoverRefusal).
+// manualFailover starts a failover that an operator has requested and failoverRefusal has accepted, and replies OK.
 //
 // Rule: B-740, E-61, K-2.5, G-14.
 func (c *Core) manualFailover(m *master, id ReqID, want failoverRequest) {
@@ -29,11 +29,12 @@ func (c *Core) manualFailover(m *master, id ReqID, want failoverRequest) {
 	}
 	c.logCoded(event.LevelNotice, event.Event{Code: event.LogManualFailover, Master: m.name}, "Executing user requested FAILOVER of '"+m.name+"'")
 	c.startRequested(m, want)
-	// Behind the start, so that OK too waits for the write of the vote (E-40).
+	// The reply is emitted after the start, so that it too waits until the vote is saved (E-40).
 	c.emit(Respond{ID: id, Value: resp.OK})
 }
 
-// startRequested starts the election for a failover request.
+// startRequested starts the election for a failover request. It also requests INFO, because the selection needs replies
+// that are newer than the start.
 func (c *Core) startRequested(m *master, want failoverRequest) {
 	kind := byHand
 	if want.coordinated {
@@ -43,27 +44,28 @@ func (c *Core) startRequested(m *master, want failoverRequest) {
 	}
 	c.start(m, kind)
 	m.failover.want = want
-	// They have been touched by the start, and are asked in this step.
+	// The start has touched the replicas, so these requests are sent in this step.
 	for _, r := range m.replicas {
 		r.infoPoll.request()
 	}
 }
 
-// countManual decides without the votes needed: in a newer epoch, or by force.
+// countManual decides how a manual failover continues while it lacks the votes: it waits, tries a new epoch, aborts, or
+// is forced.
 //
 // Rule: E-62, E-63, G-15.
 func (c *Core) countManual(m *master) {
 	f := &m.failover
 	isWithheld, isEpochTaken, awaitsReply := c.pollManual(m)
 	switch {
-	// Somebody is failing it over just now: if he gets through there is nothing left to do (E-62).
+	// Another Sentinel is running a failover. If that succeeds, this one is unnecessary (E-62).
 	case (isWithheld || c.givesWayToRival(m)) && c.now.Mono < f.startedAt+manualHeldMax:
 		return
-	// A new epoch needs no durable vote in the old one: it casts its own.
+	// This need not wait for the own vote to be saved, because the new epoch gets a new vote.
 	case isEpochTaken && f.epochs < manualEpochs && !c.warnIfOutOfEpochs(m):
 		c.nextManualEpoch(m)
-	// Not even by force: another vote of ours in this epoch would then be possible after a crash
-	// (S-2).
+	// Even a forced failover waits until the own vote counts. If it were not saved, this Sentinel could vote again in
+	// the same epoch after a crash (S-2).
 	case !c.ownVoteCounts(m):
 	case !awaitsReply || c.now.Mono >= c.forceTime(m):
 		m.election.noteLost()
@@ -105,7 +107,7 @@ func (c *Core) continueManual(m *master) {
 	}
 }
 
-// abortUnelected ends a manual failover that did not get the votes it needs.
+// abortUnelected ends a manual failover that did not get the votes it needs, and logs why. code may be "".
 func (c *Core) abortUnelected(m *master, code event.LogCode, why string) {
 	if code == "" {
 		c.logLine(event.LevelWarning, why)
@@ -116,7 +118,9 @@ func (c *Core) abortUnelected(m *master, code event.LogCode, why string) {
 	c.endAttempt(m)
 }
 
-// pollManual tells what kinds of answers there are.
+// pollManual summarizes the peers' replies to the vote request. isWithheld: a peer withholds its vote but may soon
+// grant it. isEpochTaken: a peer has voted otherwise in this epoch or a later one. awaitsReply: a peer that may be
+// alive has not replied.
 func (c *Core) pollManual(m *master) (isWithheld, isEpochTaken, awaitsReply bool) {
 	for _, p := range m.peers {
 		switch p.voteReply.kind {
@@ -126,8 +130,8 @@ func (c *Core) pollManual(m *master) (isWithheld, isEpochTaken, awaitsReply bool
 			isEpochTaken = isEpochTaken || p.leaderEpoch >= m.failover.epoch
 			isWithheld = isWithheld || p.refusedOutdatedRecord()
 		case quorum.NoReply:
-			// A link that has just broken says nothing of its peer, who may be helping another to this
-			// very epoch.
+			// A connection that has just broken does not prove that the peer is down. It may be voting for a rival in
+			// this same epoch.
 			mayBeAlive := p.connected() || !p.sdown && p.link.refusedAt == never
 			awaitsReply = awaitsReply || !p.mute() && mayBeAlive
 		}
@@ -145,7 +149,8 @@ func (p *peer) refusedOutdatedRecord() bool {
 	return refused && m.synchronous() && reply.sentAt < m.sync.recordAt
 }
 
-// nextManualEpoch stands again, above every epoch heard of.
+// nextManualEpoch restarts the election in an epoch above all known ones, because each Sentinel votes only once per
+// epoch.
 //
 // Rule: E-62.
 func (c *Core) nextManualEpoch(m *master) {
@@ -158,7 +163,7 @@ func (c *Core) nextManualEpoch(m *master) {
 	c.standForVotes(m)
 }
 
-// force goes on without the votes, as the original does.
+// force makes this Sentinel the leader without enough votes, because Redis Sentinel needs none for SENTINEL FAILOVER.
 //
 // Rule: E-63, B-741.
 func (c *Core) force(m *master) {
@@ -170,7 +175,7 @@ func (c *Core) force(m *master) {
 	c.elected(m)
 }
 
-// forceTime is when a failover by hand waits for silent peers no longer.
+// forceTime is when a manual failover stops waiting for unresponsive peers, and is forced or aborted.
 //
 // Rule: E-63, P-29.
 func (c *Core) forceTime(m *master) time.Duration {
@@ -180,7 +185,7 @@ func (c *Core) forceTime(m *master) time.Duration {
 	}
 	wait := quorum.ForceAfter(roundTrip)
 	if m.usesLeases() {
-		wait += lease.MaxDuration // others may have granted some, and cannot tell
+		wait += lease.MaxDuration // unreachable peers may have granted leases, which must expire first
 	}
 	f := &m.failover
 	isNeverForced := f.kind.coordinates() || m.shard != nil

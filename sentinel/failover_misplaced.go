@@ -13,10 +13,9 @@ import (
 // A configured master that replicates from another master was named by mistake or demoted
 // manually. If bestcopy allows it, the leader moves the configuration to that other master.
 
-// guide is a connection to whom a misplaced master follows, where that is none
-// of its instances: for one INFO. It is no instance, as it may turn out to be
-// somebody else's: nothing is published there, and its role is never changed. It
-// is a node: it ends by itself.
+// guide is a connection for one INFO request to a server that is not monitored, such as the one that the configured
+// master replicates from. It is not an instance, because the server may belong to another group: nothing is published
+// there, and its role is never changed. It is a node, so that it can time out.
 type guide struct {
 	place
 	of    *master
@@ -24,7 +23,7 @@ type guide struct {
 	id    LinkID
 	asked time.Duration
 	round int  // how many other IPs of the same name this attempt has tried before
-	over  bool // nothing more is heard
+	over  bool // the reply has arrived, or the query has failed or timed out
 	info  replication.Info
 
 	listsMaster bool // its INFO lists the configured master as an online replica
@@ -43,8 +42,8 @@ func (g *guide) due(*Core) time.Duration {
 	return g.asked + selectMax
 }
 
-// adoptUpstream moves the configuration to the master that m replicates from, once that server has
-// reported its role since the election. It returns false if the server cannot be queried.
+// adoptUpstream moves the configuration to the master that m replicates from, once that server has reported its role
+// since the election. It returns true while it waits too, and false only if the server cannot be queried.
 //
 // Rule: D-12, E-81.
 // Departs: ADR 0002.
@@ -99,7 +98,8 @@ func (m *master) hasGuide() bool {
 	return f.state == stateSelectSlave && g != nil && g.asked >= f.electedAt && m.reportsToFollow(g.addr)
 }
 
-// upstreamInfo is the value of bestcopy.Group.Upstream.
+// upstreamInfo returns the INFO of the server that m replicates from, for bestcopy.Group.Upstream. It is nil while the
+// query is pending, and empty if the query has failed.
 func (c *Core) upstreamInfo(m *master) *replication.Info {
 	switch {
 	case m.failover.upstreamFailed:
@@ -114,7 +114,7 @@ func (c *Core) upstreamInfo(m *master) *replication.Info {
 	return &g.info
 }
 
-// callGuide asks the instance at an address for INFO.
+// callGuide queries the server that m replicates from, and cancels any earlier query.
 //
 // Rule: B-113.
 func (c *Core) callGuide(m *master, to replication.Addr, round int) {
@@ -124,7 +124,8 @@ func (c *Core) callGuide(m *master, to replication.Addr, round int) {
 	m.guide = c.queryAside(m, to, round)
 }
 
-// queryAside sends one INFO to a server that is not monitored, with the credentials of m.
+// queryAside sends one INFO to a server that is not monitored, with the credentials of m. The IPs of a host name share
+// the time limit, so that one election can try them all.
 func (c *Core) queryAside(m *master, to replication.Addr, round int) *guide {
 	timeout := selectMax / time.Duration(max(1, c.names.CountIPs(to.Host)))
 	g := &guide{of: m, addr: to, round: round, id: c.callAside(&m.instance, to, "-cmd", Dial{Timeout: timeout}), asked: c.now.Mono}
@@ -134,8 +135,8 @@ func (c *Core) queryAside(m *master, to replication.Addr, round int) *guide {
 	return g
 }
 
-// callAside opens a connection that is no instance's link, with the credentials of
-// i, and gives its id.
+// callAside opens and authenticates an extra connection with the credentials of i, and returns its ID. suffix ends its
+// client name.
 //
 // Rule: B-113.
 func (c *Core) callAside(i *instance, to replication.Addr, suffix string, d Dial) LinkID {
@@ -148,7 +149,7 @@ func (c *Core) callAside(i *instance, to replication.Addr, suffix string, d Dial
 	return d.Link
 }
 
-// guideAnswer takes its INFO.
+// guideAnswer stores the INFO reply of an unmonitored server, and closes the connection.
 func (c *Core) guideAnswer(in *Answer) {
 	g := c.guides[in.Tag.Link()]
 	if g == nil {
@@ -164,18 +165,18 @@ func (c *Core) guideAnswer(in *Answer) {
 			MasterHost: strings.Clone(all.MasterHost), MasterPort: all.MasterPort, Loading: all.Loading, Empty: all.Empty,
 		}
 	}
-	// An error ends it as well: nothing else will be asked.
+	// An error ends the query too, because it is not repeated on this connection.
 	c.dismissGuide(g)
 }
 
-// guideDown takes the end of its connection.
+// guideDown ends the query whose connection has closed, if there is one.
 func (c *Core) guideDown(id LinkID) {
 	if g := c.guides[id]; g != nil {
 		c.forgetGuide(g)
 	}
 }
 
-// dismissGuide closes its connection. What it said stays.
+// dismissGuide closes the connection of g if it is still open. The reply stays available.
 func (c *Core) dismissGuide(g *guide) {
 	if c.guides[g.id] == g {
 		c.emitNow(Hangup{Link: g.id})
@@ -183,6 +184,7 @@ func (c *Core) dismissGuide(g *guide) {
 	}
 }
 
+// forgetGuide marks g as finished, and wakes the master that waits for it.
 func (c *Core) forgetGuide(g *guide) {
 	delete(c.guides, g.id)
 	g.over = true

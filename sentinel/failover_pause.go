@@ -27,7 +27,7 @@ const (
 	pauseLead = 30 * time.Millisecond
 )
 
-// pauseWriters starts or renews the pause on m.
+// pauseWriters starts or renews the pause on m. The pause is short, so that it soon expires if the leader crashes.
 func (c *Core) pauseWriters(m *master, p pending) {
 	h := &m.failover.handing
 	h.paused, h.pausedAt = true, c.now.Mono
@@ -49,7 +49,7 @@ func (c *Core) unpause(i *instance) {
 	}
 }
 
-// awaitsUnpause reports whether i stays paused until it has replied to its demotion.
+// awaitsUnpause reports whether i is a former master that stays paused until it has replied to its demotion.
 func (i *instance) awaitsUnpause() bool {
 	f := &i.of.failover
 	if i.kind == kindMaster && (f.demoteLater || f.handing.saving) && f.handing.paused {
@@ -71,7 +71,8 @@ func (m *master) failoverEndsPause() bool {
 	return m.info.Version.Major == 6
 }
 
-// switchRoles takes the next step of a switchover without FAILOVER.
+// switchRoles takes the next step of a switchover without FAILOVER: it demotes the master, and on a later call promotes
+// the replica. Each step waits until the replica has reached the master's offset, so that no write is lost.
 //
 // Rule: G-36.
 func (c *Core) switchRoles(m *master) {
@@ -100,7 +101,7 @@ func (c *Core) switchRoles(m *master) {
 // Rule: G-36.
 func (c *Core) undoDemotion(m *master) {
 	if m.link.cmd.state == connClosed || c.mayPromote(m) != leads {
-		return // the next leader does it, see stranded
+		return // the next leader finds the master stranded and restores it
 	}
 	c.mustLead(&m.instance)
 	c.logLine(event.LevelWarning, fmt.Sprintf("Restoring %s as the master after an incomplete coordinated failover", m.describe(c)))
@@ -109,8 +110,8 @@ func (c *Core) undoDemotion(m *master) {
 	c.askAfterCommand(&m.instance)
 }
 
-// stranded reports whether a leader demoted m and did not promote its replica, so
-// that the two follow each other.
+// stranded reports whether a leader demoted m and did not promote its replica, so that the two replicate from each
+// other. Only a switchover without FAILOVER can cause that.
 //
 // Rule: G-36.
 func (c *Core) stranded(m *master) bool {

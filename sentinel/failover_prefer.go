@@ -7,21 +7,22 @@ import (
 	"gosentinel/sentinel/internal/names"
 )
 
-// What an operator has said of the replicas of a master, beside their priorities:
-// which are good candidates, and which zones.
+// This file applies the operator's preferences for promotion other than replica-priority: the settings candidate,
+// prefer-zone and min-good-replicas.
 //
 // Rule: G-85, G-87.
 
-// Ranks of the words of candidate; normal is that of who has none.
+// preferenceRanks ranks the values of the candidate setting, the best lowest. "normal" and no value rank 0.
 var preferenceRanks = map[string]int{"prefer": -1, "avoid": 1}
 
-// notPreferred is the word for who is never promoted.
+// notPreferred is the value of the candidate setting for a replica that is never promoted.
 const notPreferred = "never"
 
-// candidacy is the word that candidate has for r, "" if none. Several lines can match one
-// replica: never wins, then the line with the host by which r is known, then the first.
+// candidacy returns the value of the candidate setting for r, or "".
 func (c *Core) candidacy(r *replica) string { return c.candidacyOf(&r.instance) }
 
+// candidacyOf returns the value of the candidate setting for any server, or "". If several lines match, "never" wins,
+// then the line with the host by which r is known, then the first.
 func (c *Core) candidacyOf(r *instance) (word string) {
 	for _, p := range r.of.options.Candidates {
 		switch host, _ := names.CandidateHost(p); {
@@ -35,8 +36,8 @@ func (c *Core) candidacyOf(r *instance) (word string) {
 	return word
 }
 
-// zoneRank is the place of r's zone among those preferred; all have the same where
-// none is.
+// zoneRank is the index of the zone of r in prefer-zone; lower is better. Unlisted zones come last, and without the
+// setting all zones are equal.
 //
 // Rule: G-85.
 func (c *Core) zoneRank(r *instance) int {
@@ -51,8 +52,7 @@ func (c *Core) zoneRank(r *instance) int {
 	return len(all)
 }
 
-// zone is where i is: as zone-of has it, whose longest match counts, else as it says
-// itself.
+// zone returns the zone of i: that of the longest matching zone-of line, or else the one in its INFO.
 //
 // Rule: G-87.
 func (c *Core) zone(i *instance) string {
@@ -65,8 +65,7 @@ func (c *Core) zone(i *instance) string {
 	return zone
 }
 
-// enoughGood reports whether as many replicas are fit for promotion as the operator
-// wants of an automatic failover.
+// enoughGood reports whether min-good-replicas permits a failover. The setting does not restrict manual failovers.
 //
 // Rule: G-46.
 func (c *Core) enoughGood(m *master) bool {

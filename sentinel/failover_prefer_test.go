@@ -8,7 +8,7 @@ import (
 	"gosentinel/conf"
 )
 
-// The longest match says where an instance is, else it does so itself.
+// The longest zone-of match gives an instance's zone. Without a match, its INFO does.
 //
 // Rule: G-85, G-87.
 func TestZones(t *testing.T) {

@@ -13,40 +13,39 @@ import (
 	"gosentinel/sentinel/internal/refusal"
 )
 
-// Before a master is asked to hand over, it and its replicas are asked whether they
-// could: by INFO, and by two commands that fail on their arguments before they do
-// anything. A dry run ends there.
+// Before a switchover pauses any writer, the Sentinel checks that the master and its replicas can perform it. It sends
+// INFO, and probes each server's switchover command with invalid arguments, which tests the ACL permissions without
+// changing anything. A dry run ends after this preparation.
 //
 // Rule: G-12, I-26.
 
 const (
-	// preparationTime is how long the reply to the operator waits for their answers.
+	// preparationTime is how long the reply to the operator waits for the servers.
 	preparationTime = 500 * time.Millisecond
-	// preparationMost bounds how many wait at a time.
+	// preparationMost limits the number of concurrent preparations.
 	preparationMost = 128
-	// handoverLag is how many bytes a replica may be behind when its master is to
-	// hand over to it: writers wait until it has them.
+	// handoverLag is how many bytes the target of a switchover may lag. Writers are paused until it has caught up.
 	handoverLag = 1 << 20
-	// probeRefusal is how the error of FAILOVER begins where it is known and permitted.
+	// probeRefusal begins the error with which a server that supports and permits FAILOVER replies to the probe.
 	probeRefusal = "ERR FAILOVER timeout must"
 )
 
-// preparation is a SENTINEL FAILOVER that waits for what the instances say. It is a
-// node: it ends by itself.
+// preparation is a failover request that waits for the servers' replies. It is a node, so that it can time out.
 type preparation struct {
 	place
 	id     ReqID
 	of     *master
 	want   failoverRequest
 	asked  time.Duration
-	awaits []*instance          // those that were asked
-	said   map[*instance]string // the errors by which they have answered the probe
-	probes bool                 // they were sent one, too
+	awaits []*instance          // the servers that were queried
+	said   map[*instance]string // each server's error reply to its probe
+	probes bool                 // the servers are sent a probe as well as INFO
 
 	askedOn map[*instance]LinkID // the connection that carried each query
 }
 
-// prepare asks m and those of its replicas that could take over.
+// prepare queries m and the replicas that could be promoted. preparation.act decides on the request when they have
+// replied.
 //
 // Rule: G-12.
 func (c *Core) prepare(m *master, id ReqID, want failoverRequest) {
@@ -101,7 +100,7 @@ func (c *Core) sendHandoverProbe(i *instance) {
 	c.sendNow(&i.link.cmd, pending{is: sendProbe, inst: i}, probe)
 }
 
-// hearProbe takes the answer of i to its probe.
+// hearProbe records the reply of i to its probe in all preparations for its master. The probe is the same for each.
 func (c *Core) hearProbe(i *instance, v resp.Value) {
 	for _, p := range c.preparations {
 		if p.of == i.of {
@@ -111,7 +110,7 @@ func (c *Core) hearProbe(i *instance, v resp.Value) {
 	}
 }
 
-// heardInfo has those looked at again that wait for INFO of i.
+// heardInfo wakes the preparations that may be waiting for the INFO of i.
 func (c *Core) heardInfo(i *instance) {
 	for _, p := range c.preparations {
 		if p.of == i.of {
@@ -122,6 +121,8 @@ func (c *Core) heardInfo(i *instance) {
 
 func (p *preparation) due(*Core) time.Duration { return p.asked + preparationTime }
 
+// act waits until the servers have replied or the time is up. It then starts, refuses or describes the failover. The
+// refusals are checked again, because the state may have changed during the wait.
 func (p *preparation) act(c *Core) {
 	for _, i := range p.awaits {
 		if i.replica != nil && !i.gone {
@@ -181,15 +182,15 @@ func (c *Core) coordinateIfPossible(p *preparation) {
 	}
 }
 
-// hasHeard reports whether i has answered all that p has asked.
+// hasHeard reports whether i has replied to all the queries of p.
 func (p *preparation) hasHeard(i *instance) bool {
 	_, probed := p.said[i]
 	return i.infoAsked >= p.asked && !i.infoPoll.isAwaited && (probed || !p.probes)
 }
 
-// usualTimeout is how long writers may wait where nobody has said it: less than
-// makes a Sentinel whose hello waits as well see the master down. A replica that
-// may not be asked tells once a second how far it is.
+// usualTimeout is how long writers may be paused if the request has no TIMEOUT. It is normally below down-after,
+// because a peer whose hello blocks on the paused master would otherwise mark it SDOWN. A target that refuses REPLCONF
+// acknowledges only once a second, and needs longer.
 //
 // Rule: G-17.
 func (p *preparation) usualTimeout(target *replica) time.Duration {
@@ -199,14 +200,14 @@ func (p *preparation) usualTimeout(target *replica) time.Duration {
 	return min(time.Second, max(200*time.Millisecond, p.of.downAfter/2))
 }
 
-// refusesAck reports whether r does not let us ask it how far it is.
+// refusesAck reports whether the probe showed that r rejects REPLCONF GETACK.
 func (p *preparation) refusesAck(r *replica) bool {
 	probeReply := p.said[&r.instance]
 	return strings.HasPrefix(probeReply, "NOPERM") || strings.HasPrefix(probeReply, "ERR unknown command")
 }
 
-// prepared is the replica that would take over, nil if there is none, and why m
-// would not hand over to it, nil if it would.
+// prepared returns the replica that would be promoted, or nil, and the first obstacle to a coordinated failover, or
+// nil. A plain request has no obstacle.
 //
 // Rule: G-12.
 func (c *Core) prepared(p *preparation) (target *replica, obstacle refusal.Reason) {
@@ -237,7 +238,7 @@ func (c *Core) prepared(p *preparation) (target *replica, obstacle refusal.Reaso
 		maxLag = min(maxLag, int64(m.options.MaxLag))
 	}
 	switch {
-	case !p.hasHeard(&m.instance) || !p.hasHeard(&target.instance): // first, as the offsets would be seconds apart
+	case !p.hasHeard(&m.instance) || !p.hasHeard(&target.instance): // without both replies, the offsets could be seconds apart
 		return target, refusal.ProbeTimedOut
 	case lag > maxLag:
 		return target, refusal.Lagging{Replica: target.name, Bytes: lag}
@@ -245,8 +246,8 @@ func (c *Core) prepared(p *preparation) (target *replica, obstacle refusal.Reaso
 	return target, nil
 }
 
-// dryRunReply describes what the request would do. refused is the error that it would have returned, and
-// obstacle is why the master would not hand over.
+// dryRunReply describes what the request would do. refused is the error that it would have returned, and obstacle is
+// why a coordinated failover is not possible.
 //
 // Rule: G-13.
 func (c *Core) dryRunReply(p *preparation, target *replica, refused, obstacle refusal.Reason) (lines []resp.Value) {

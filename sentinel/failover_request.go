@@ -11,8 +11,8 @@ import (
 	"gosentinel/sentinel/internal/refusal"
 )
 
-// failoverRequest is what SENTINEL FAILOVER was asked for. The zero value is the
-// original's command, and what attempts have that nobody has asked for.
+// failoverRequest holds the options of SENTINEL FAILOVER. The zero value is Redis Sentinel's plain command, and is also
+// what an automatic failover has.
 //
 // Rule: G-10.
 type failoverRequest struct {
@@ -21,10 +21,10 @@ type failoverRequest struct {
 	dryRun                bool
 	replacesWorkingMaster bool             // decisionFor sets it for a manual request without FORCE
 	stalledDisk           bool             // this Sentinel made the request, so no client awaits a reply (SY-25)
-	failback              bool             // likewise (G-99)
+	failback              bool             // this Sentinel made the request, to return to a preferred server (G-99)
 	force                 bool             // FORCE: accept a loss of data, and promote without votes even where proxies use leases
-	to                    replication.Addr // the zero Addr: whichever is best
-	timeout               time.Duration    // how long writers may wait; 0 = as is usual
+	to                    replication.Addr // TO; the zero Addr selects the best replica
+	timeout               time.Duration    // how long writers may be paused; 0 = the default
 }
 
 // isOwn reports whether this Sentinel has made the request itself.
@@ -40,7 +40,8 @@ func (w failoverRequest) adaptedTo(m *master) failoverRequest {
 	return w
 }
 
-// readFailoverRequest parses the words that follow the master's name.
+// readFailoverRequest parses the words that follow the master's name, and maps the TO address to a known one if
+// possible.
 //
 // Rule: G-10, G-11.
 func (c *Core) readFailoverRequest(words [][]byte) (failoverRequest, refusal.Reason) {
@@ -55,7 +56,7 @@ func (c *Core) readFailoverRequest(words [][]byte) (failoverRequest, refusal.Rea
 	return want, bad
 }
 
-// bars says why r is not what was asked for, or nil.
+// bars returns why this request excludes r from promotion, or nil.
 //
 // Rule: G-16, G-22.
 func (w *failoverRequest) bars(m *master, r *replica) refusal.Reason {
@@ -74,7 +75,8 @@ func (w *failoverRequest) bars(m *master, r *replica) refusal.Reason {
 	return nil
 }
 
-// failoverCommand starts a failover by hand, or tells what one would do.
+// failoverCommand handles SENTINEL FAILOVER. A request that needs fresh replies from the servers is prepared first, and
+// any other is started or refused immediately.
 //
 // Rule: K-2.5, B-740, G-10.
 func (c *Core) failoverCommand(in Request) {
@@ -110,7 +112,7 @@ func (c *Core) failoverRefusal(m *master, want *failoverRequest) refusal.Reason 
 	switch {
 	case m.failover.state != stateNone && !want.replacesElection(m):
 		return refusal.InProgress
-	// Our own vote could be the second one in its epoch (E-45).
+	// A restart may have lost a vote, so this Sentinel could vote twice in one epoch (E-45).
 	case c.now.Mono < c.votingSuspended.Until:
 		return refusal.VotingSuspended
 	case c.warnIfOutOfEpochs(m):
@@ -174,7 +176,7 @@ func (w *failoverRequest) replacesElection(m *master) bool {
 // Rule: P-29.
 func (w *failoverRequest) protectsLeases(m *master) bool { return !w.force && m.usesLeases() }
 
-// refuseTarget says what is wrong with the replica that was asked for, or nil.
+// refuseTarget returns why the replica named by TO cannot be promoted, or nil.
 //
 // Rule: G-11.
 func (c *Core) refuseTarget(m *master, want *failoverRequest) refusal.Reason {

@@ -10,8 +10,7 @@ import (
 	"gosentinel/replication"
 )
 
-// withReplica is a rig whose master and replicas have answered INFO; only the last
-// replica is listed by the master.
+// withReplica returns a rig whose master and replicas have replied to INFO. The master lists only the last replica.
 func withReplica(t *testing.T) *rig {
 	r := newRig(t, around(watched("mm", "10.0.0.1", 6379, 2), 2, 2))
 	r.step(Tick{}) // it dials
@@ -26,14 +25,14 @@ func withReplica(t *testing.T) *rig {
 	return r
 }
 
-// up connects i and has it answer its PING and INFO.
+// up connects i and replies to its PING and INFO.
 func (r *rig) up(i *instance, info string) {
 	r.step(LinkUp{Link: i.link.cmd.id, Local: "10.0.0.9"})
 	r.step(Answer{Tag: makeTag(i.link.cmd.id, pingNumber), Value: resp.Status("PONG")})
 	r.tell(i, info)
 }
 
-// tell has i answer the INFO that it owes.
+// tell replies to the pending INFO request of i.
 func (r *rig) tell(i *instance, info string) []Effect {
 	for _, p := range i.link.cmd.pending.all() {
 		if p.is == sendInfo {
@@ -44,7 +43,7 @@ func (r *rig) tell(i *instance, info string) []Effect {
 	return nil
 }
 
-// The errors of SENTINEL FAILOVER, of which none changes anything.
+// A refused SENTINEL FAILOVER changes nothing.
 //
 // Rule: G-10, G-11, I-26.
 func TestFailoverOptions(t *testing.T) {
@@ -81,7 +80,7 @@ func TestFailoverOptions(t *testing.T) {
 	require.Contains(t, r.line("sentinel", "failover", "mm", "coordinated"), "-NOQUORUM 1 usable Sentinels. ")
 }
 
-// What the master and the replicas say decides whether a coordinated failover begins.
+// The replies of the master and the replicas decide whether a coordinated failover starts.
 //
 // Rule: G-12, G-13.
 func TestCoordinatedIsPrepared(t *testing.T) {
@@ -133,7 +132,7 @@ func TestCoordinatedIsPrepared(t *testing.T) {
 	}
 }
 
-// A master that is removed while a failover is being prepared is no more.
+// A request fails if its master is removed during the preparation.
 //
 // Rule: G-12, K-2.0.
 func TestPreparedFailoverOfARemovedMaster(t *testing.T) {

@@ -11,8 +11,9 @@ import (
 	"gosentinel/sentinel/internal/hello"
 )
 
-// This file collects the facts of a bestcopy.Seed. They show whether a configuration file from before
-// a failover has been restored, in which case the election of E-81 need not wait.
+// A seed is a master that is known only from the configuration file. This file collects the facts of a bestcopy.Seed.
+// They show whether that file predates a failover. If so, the seed is now a replica of the real master, and the
+// election that adopts that master need not wait for the usual timeout.
 //
 // Rule: D-12, E-81.
 
@@ -40,7 +41,8 @@ func (c *Core) seedStep(m *master) string {
 	return bestcopy.StepForMigration
 }
 
-// seedFacts returns nil unless m is a seed.
+// seedFacts returns what bestcopy needs to know about a seed, or nil if m is not one. Only recent claims of other
+// groups count.
 func (c *Core) seedFacts(m *master) *bestcopy.Seed {
 	if !m.isSeed() {
 		return nil
@@ -77,7 +79,8 @@ func (c *Core) hearSeedClaim(h *hello.Message, from *instance) {
 	claims[0] = strangerClaim{h.RunID, c.now.Mono}
 }
 
-// considerSeed runs after each INFO of m, which is every second while m is a replica.
+// considerSeed checks whether a failover has replaced the seed m, by querying the server that m replicates from. It
+// runs after each INFO of m, which is every second while m is a replica.
 func (c *Core) considerSeed(m *master) {
 	seed := c.seedFacts(m)
 	mayFollow := seed != nil && m.options.AdoptHandover && !c.inMaintenance(m)
@@ -107,7 +110,8 @@ func (c *Core) considerSeed(m *master) {
 	}
 }
 
-// replacedSeedTime is when m counts as down because a failover has replaced it, or farAway.
+// replacedSeedTime is when m counts as down because a failover has replaced it: never, which lies in the past and so
+// means immediately, or else farAway.
 func (m *master) replacedSeedTime() time.Duration {
 	if m.seed.isReplaced {
 		return never

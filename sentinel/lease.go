@@ -15,19 +15,18 @@ import (
 	"gosentinel/sentinel/internal/refusal"
 )
 
-// A proxy passes writes on while it holds a lease: enough Sentinels have each promised
-// it not to vote for a successor of the master for a while. No vote is cast while a
-// promise stands, so that nobody is promoted while somebody may still write to the
-// master before.
+// A proxy forwards writes only while it holds leases from enough Sentinels. Each lease guarantees that its Sentinel
+// will not vote for a new master until the lease ends. No replica can therefore be elected while a proxy may still
+// write to the old master.
 //
 // Rule: P-20 to P-27.
 
 const (
-	leaseBoot   = lease.MaxDuration + 50*time.Millisecond // how long a former life's may last
+	leaseBoot   = lease.MaxDuration + 50*time.Millisecond // how long the previous process's leases may last
 	leaseWant   = 10 * time.Second                        // for how long after a request a lease counts as wanted
 	leaseMemory = 10 * time.Minute                        // how long after a request a master counts as having proxies
-	leaseFew    = 2                                       // less than the part of what is asked for is not worth it
-	leaseBell   = "__gosentinel__:lease"                  // where holders hear that they are to requested again
+	leaseFew    = 2                                       // a lease below 1/leaseFew of the request is refused
+	leaseBell   = "__gosentinel__:lease"                  // the channel that prompts proxies to request again
 
 	// leaseReevaluation is the shortest time between two reevaluations of a master for lease requests.
 	leaseReevaluation = 50 * time.Millisecond
@@ -35,24 +34,23 @@ const (
 	maxVotesWaiting = 1024 // for one master
 )
 
-// leases are those that were granted under one name of a master. They are the name's,
-// not the master's: RESET, REMOVE and MONITOR end none. It is a node: it lets the
-// votes go that waited for their end.
+// leases holds the leases that were granted under one master name. They belong to the name, so that RESET, REMOVE and
+// MONITOR end none. It is a node, so that it can decide the postponed vote requests when the last lease ends.
 //
 // Rule: P-21, P-23, P-27.
 type leases struct {
 	place
 	name   string
-	of     *master // for whom they were granted
+	of     *master // the master on which they were granted
 	ledger lease.Ledger
-	wanted time.Duration // when one was last asked for; never
+	wanted time.Duration // when a lease was last requested, or never
 	// reevaluateAt is when a request next makes the Sentinel reevaluate the master.
 	reevaluateAt time.Duration
-	told         bool          // nothing is granted, and who asks for it has not heard yet that something is again
-	votes        []voteRequest // that wait for their end
+	told         bool          // leases were being refused at the last check; a change is published
+	votes        []voteRequest // requests that wait for the last lease to end
 }
 
-// voteRequest is a request for our vote that has not been decided on.
+// voteRequest is a peer's request for this Sentinel's vote that has not been decided yet.
 type voteRequest struct {
 	of        *master
 	id        ReqID
@@ -61,8 +59,8 @@ type voteRequest struct {
 	candidate string
 }
 
-// leaseCommand is SENTINEL LEASE: for each name the address and the epoch that are
-// shown, for how long they will stay, and how many vote.
+// leaseCommand handles SENTINEL LEASE, with which a proxy requests or releases leases, or reports that it refuses
+// clients. The reply to a request has one row per name, which is null for an unknown master.
 //
 // Rule: P-20.
 func (c *Core) leaseCommand(in Request) {
@@ -83,11 +81,12 @@ func (c *Core) leaseCommand(in Request) {
 				rows[k] = c.grantLeaseRow(m, r.Holder, r.Serial, r.Duration)
 			}
 		}
-		c.reply(in.ID, resp.List(rows...)) // what it shows is on disk first (E-40)
+		c.reply(in.ID, resp.List(rows...)) // sent only once the state that it shows is saved (E-40)
 	}
 }
 
-// grantLeaseRow answers for one master.
+// grantLeaseRow grants a lease if possible, and returns the reply row for m: name, host, port, config epoch, granted
+// milliseconds, voters and the reason for a refusal. The proxy derives from the voters how many leases it needs.
 func (c *Core) grantLeaseRow(m *master, holder string, serial int64, requested time.Duration) resp.Value {
 	granted, why := c.grantLease(m, holder, serial, requested)
 	at := m.current()
@@ -103,8 +102,8 @@ func (c *Core) grantLeaseRow(m *master, holder string, serial int64, requested t
 	return row
 }
 
-// grantLease promises holder not to vote for a successor of m for as long as it asks,
-// or less; why says why not at all. Who asks for nothing hears only that.
+// grantLease guarantees holder that this Sentinel will not vote for a replacement of m for the requested time, or less.
+// It returns the granted time, or the reason for a refusal. A request for 0 only checks for such a reason.
 //
 // Rule: P-21, P-25, G-54.
 func (c *Core) grantLease(m *master, holder string, serial int64, requested time.Duration) (granted time.Duration, why refusal.Reason) {
@@ -127,7 +126,7 @@ func (c *Core) grantLease(m *master, holder string, serial int64, requested time
 	if why = c.whyNoLease(m, l); why != nil || requested == 0 {
 		return 0, why
 	}
-	// Ended before anybody can see the master down: a failover is no later for it.
+	// The lease ends before any Sentinel can mark the master SDOWN, so it does not delay a failover.
 	granted = min(requested, m.currentInstance().link.lastOK+m.downAfter/2-c.now.Mono)
 	if granted < requested/leaseFew {
 		return 0, refusal.LeaseDown
@@ -145,14 +144,14 @@ func (c *Core) grantLease(m *master, holder string, serial int64, requested time
 	invariant.That(!m.ballot.Unfinished(m.configEpoch), "P-21", "granting a lease on %s while this Sentinel's vote may still elect a leader", m.name)
 	l.of = m
 	c.touchLeases(m)
-	if !c.general.Leases {
+	if !c.general.Leases { // saved, so that a restarted process waits for these leases before it votes
 		c.general.Leases = true
 		c.change()
 	}
 	return granted, nil
 }
 
-// whyNoLease is why nothing is granted on m; nil = something is.
+// whyNoLease returns why this Sentinel grants no lease on m now, or nil.
 //
 // Rule: P-21, P-27.
 func (c *Core) whyNoLease(m *master, l *leases) refusal.Reason {
@@ -198,14 +197,15 @@ func (m *master) usesLeases() bool {
 	return inContact == 1 || inContact < quorum.Need(m.voters(), m.options.Quorum)
 }
 
-// mayBeVotedOut reports whether a vote of ours may elect somebody for m, or for the same master under another name.
+// mayBeVotedOut reports whether a cast or postponed vote of this Sentinel may elect a leader for m, under any of its
+// names. A new lease would contradict the former, and could delay the latter indefinitely.
 func (c *Core) mayBeVotedOut(m *master) bool {
 	return slices.ContainsFunc(c.byAddr.All(m.addr), func(o *master) bool {
 		return o.leases != nil && len(o.leases.votes) > 0 || o.ballot.Unfinished(o.configEpoch)
 	})
 }
 
-// ensureLeases are those under the name of m, which may have none yet.
+// ensureLeases returns the leases under the name of m, and creates the record if necessary.
 func (c *Core) ensureLeases(m *master) *leases {
 	if m.leases == nil {
 		m.leases = &leases{name: m.name, of: m, ledger: lease.NewLedger(), wanted: never}
@@ -214,8 +214,8 @@ func (c *Core) ensureLeases(m *master) *leases {
 	return m.leases
 }
 
-// releaseLeases ends what holder has asked for with serials up to this one. It may come
-// late, on a connection that is gone.
+// releaseLeases ends the leases that holder requested with this serial or a lower one. The serial keeps a release that
+// arrives late, on an old connection, from ending a newer lease.
 //
 // Rule: P-20.
 func (c *Core) releaseLeases(holder string, serial int64, names [][]byte) {
@@ -227,7 +227,8 @@ func (c *Core) releaseLeases(holder string, serial int64, names [][]byte) {
 	}
 }
 
-// touchLeases has those under other names of the same master looked at again: their votes wait for all.
+// touchLeases wakes the leases under every name of the master at the address of m, because a postponed vote waits for
+// all of them.
 func (c *Core) touchLeases(m *master) {
 	for _, o := range c.byAddr.All(m.addr) {
 		if o.leases != nil {
@@ -236,7 +237,8 @@ func (c *Core) touchLeases(m *master) {
 	}
 }
 
-// leasedUntil is when the last lease on m is over, one of a former life too, or under another name.
+// leasedUntil is when the last lease on m ends. That includes leases under other names of the same master, and those
+// that this Sentinel may have granted before it restarted.
 //
 // Rule: P-23, P-25.
 func (c *Core) leasedUntil(m *master) time.Duration {
@@ -255,8 +257,8 @@ func (c *Core) leasedUntil(m *master) time.Duration {
 	return until
 }
 
-// postponeVote keeps a request that may win a new vote of ours till nobody holds a
-// lease on m any more, and reports whether it does.
+// postponeVote defers a request that could win a new vote until all leases on m have ended, because a proxy may write
+// to m until then. It reports whether it has taken over the request. If the queue is full, it replies without a vote.
 //
 // Rule: P-23.
 func (c *Core) postponeVote(v voteRequest) bool {
@@ -274,6 +276,8 @@ func (c *Core) postponeVote(v voteRequest) bool {
 	return true
 }
 
+// act decides the postponed votes once the leases have ended, notifies proxies when granting stops or resumes, and
+// deletes the record when it is no longer used.
 func (l *leases) act(c *Core) {
 	m := c.byName[l.name]
 	if c.now.Mono >= l.end(c) {
@@ -304,18 +308,19 @@ func (l *leases) end(c *Core) time.Duration {
 	return max(l.ledger.End(), c.bootLeases)
 }
 
-// over lets go what has waited for the end of all leases.
+// over forgets the expired holders and decides the postponed vote requests. m is the master that now has the name, or
+// nil.
 func (l *leases) over(c *Core, m *master) {
 	if l.ledger.Holders() > 0 {
 		l.ledger.DropHolders()
 		if m != nil {
-			c.touch(&m.node) // its own vote may count from now on
+			c.touch(&m.node) // this Sentinel's vote for itself may count from now on
 		}
 	}
 	votes := l.votes
 	l.votes = nil
 	for _, v := range votes {
-		if v.of != m { // it is watched no more
+		if v.of != m { // the request was for a master that has been removed
 			c.emitNow(Respond{ID: v.id, Value: peermsg.Opinion{}.Reply()})
 			continue
 		}

@@ -12,23 +12,23 @@ import (
 	"gosentinel/sentinel/internal/lease"
 )
 
-// leased is a Sentinel with two peers, whose master answers.
+// leased returns a Sentinel with two peers and a responsive master.
 func leased(t *testing.T) *rig {
 	r := newRig(t, around(watched("mm", "10.0.0.1", 6379, 2), 1, 2))
 	r.pong()
 	return r
 }
 
-// pong lets the master answer now.
+// pong delivers a PING reply from the master.
 func (r *rig) pong() {
 	l := r.c.byName["mm"].link
 	l.lastOK, l.waits = r.now.Mono, false
 }
 
-// saved tells the core that all is written.
+// saved reports to the core that all state is saved.
 func (r *rig) saved() []Effect { return r.step(Persisted{Seq: r.c.seq}) }
 
-// lease asks for one and gives what was granted, in ms, and the reason if not.
+// lease requests a lease, and returns the granted milliseconds or the reason for a refusal.
 func (r *rig) lease(holder string, serial, millis int) (granted int64, why string) {
 	r.t.Helper()
 	v := r.ask("sentinel", "lease", holder, fmt.Sprint(serial), fmt.Sprint(millis), "mm")
@@ -71,7 +71,7 @@ func TestWhenALeaseIsGranted(t *testing.T) {
 	r.c.disk.Unsaved = true
 	granted(0, "save")
 	r.c.disk.Unsaved = false
-	r.line("sentinel", "set", "mm", "down-after-milliseconds", "1000") // what a master may have been silent for before a failover is no later for it
+	r.line("sentinel", "set", "mm", "down-after-milliseconds", "1000") // a lease must not delay the failover of an unresponsive master
 	granted(500, "")
 	r.advance(50 * time.Millisecond)
 	granted(0, "down")
@@ -87,7 +87,7 @@ func TestWhenALeaseIsGranted(t *testing.T) {
 	require.Equal(t, "limit", why, "an old request")
 	got, why := r.lease("q", 1, 0)
 	require.Equal(t, "", why)
-	require.Zero(t, got, "who asks for nothing")
+	require.Zero(t, got, "a request for 0 ms")
 	require.Equal(t, 1, m.leases.ledger.Holders())
 	r.line("sentinel", "lease", "p", "1000", "release", "mm")
 	r.line("sentinel", "is-master-down-by-addr", "10.0.0.1", "6379", "1", peerID(0))
@@ -122,7 +122,7 @@ func TestExpiredLeasesMakeRoom(t *testing.T) {
 	require.Equal(t, r.c.now.Mono+time.Second, r.c.leasedUntil(m))
 }
 
-// A vote is cast when the last lease is over, by time or since it was given back.
+// A vote is cast when the last lease has expired or been released.
 //
 // Rule: P-23, P-24, P-27.
 func TestVotesWaitForLeases(t *testing.T) {
@@ -170,11 +170,11 @@ func TestVotesWaitForLeases(t *testing.T) {
 	}
 }
 
-// A shorter promise does not end the longer one before it, which may still be counted on; and what is promised
-// under one name of a master holds under all.
+// A shorter lease does not end an earlier, longer one, on which the proxy may still rely. A lease under one name of a
+// master applies to all its names.
 //
 // Rule: P-21, P-23.
-func TestPromisesThatLastLonger(t *testing.T) {
+func TestShorterLeaseKeepsTheLongerOne(t *testing.T) {
 	r := leased(t)
 	m := r.c.byName["mm"]
 	r.lease("p", 1, 400)
@@ -192,7 +192,7 @@ func TestPromisesThatLastLonger(t *testing.T) {
 	require.Equal(t, "vote", why)
 }
 
-// Our own vote does not count before, and nothing is forced.
+// This Sentinel's own vote does not count before its leases end, and the failover is not forced.
 //
 // Rule: P-23, P-29.
 func TestTheOwnVoteWaitsForLeases(t *testing.T) {
@@ -209,7 +209,7 @@ func TestTheOwnVoteWaitsForLeases(t *testing.T) {
 }
 
 // Rule: P-25.
-func TestARestartWaitsForTheLeasesOfBefore(t *testing.T) {
+func TestRestartWaitsForEarlierLeases(t *testing.T) {
 	r := leased(t)
 	require.Contains(t, told(r.do("sentinel", "lease", "p", "1", "400", "mm")), "persist")
 	require.NotContains(t, told(r.do("sentinel", "lease", "p", "2", "400", "mm")), "persist", "once and for all")

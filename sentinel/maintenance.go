@@ -23,15 +23,16 @@ import (
 //
 // Rule: G-80, G-81, G-82, B-443.
 
-// inMaintenance reports whether m is not to be failed over for now.
+// inMaintenance reports whether automatic failover of m is suspended on this Sentinel.
 func (c *Core) inMaintenance(m *master) bool { return c.now.Mono < m.maintained }
 
-// maintenanceLeft says how long maintenance lasts, and whether peers can defeat it.
+// maintenanceLeft returns how long maintenance lasts, and whether peers could fail over despite it.
 func (c *Core) maintenanceLeft(m *master) refusal.Maintenance {
 	return refusal.Maintenance{Left: m.maintained - c.now.Mono, IsEffective: c.maintenanceEffective(m), Outside: c.outsideMaintenance(m), Voters: m.voters()}
 }
 
-// maintenanceEffective reports whether maintenance prevents every automatic failover of m.
+// maintenanceEffective reports whether maintenance prevents every automatic failover of m, because the voters outside
+// it are too few to elect a leader.
 //
 // Rule: B-443.
 func (c *Core) maintenanceEffective(m *master) bool {
@@ -48,8 +49,8 @@ func (c *Core) outsideMaintenance(m *master) (n int) {
 	return n
 }
 
-// ackedMaintenance reports whether p has confirmed, on the current connection, that its
-// master is in maintenance.
+// ackedMaintenance reports whether p has confirmed that its master is in maintenance. Only the current connection
+// counts, because the peer may have restarted and lost the state.
 //
 // Rule: B-440.
 func (p *peer) ackedMaintenance() bool {
@@ -89,7 +90,7 @@ func (c *Core) trackMaintenance(p *peer) *delivery {
 // share that of the first.
 func (m *master) leadsFamily() bool { return m.shard == nil || m == m.shard.of.shards[0] }
 
-// maintenanceCommand is SENTINEL MAINTENANCE.
+// maintenanceCommand handles SENTINEL MAINTENANCE, from an operator or a peer.
 //
 // Rule: G-80.
 func (c *Core) maintenanceCommand(in Request) {
@@ -97,7 +98,7 @@ func (c *Core) maintenanceCommand(in Request) {
 	if !known {
 		return
 	}
-	if len(masters) > 1 { // one shard stands for all of its cluster
+	if len(masters) > 1 { // one shard represents its whole cluster
 		masters = slices.DeleteFunc(slices.Clone(masters), func(m *master) bool { return !m.leadsFamily() })
 	}
 	args := cmdargs.ParseMaintenance(in.Args[3:], forwarding.MaxMaintenance)
@@ -120,9 +121,11 @@ func (c *Core) maintenanceCommand(in Request) {
 	}
 }
 
+// beginMaintenance starts maintenance of all the masters, or of none if it could not be effective for one. force skips
+// both that check and the wait for acknowledgements.
 func (c *Core) beginMaintenance(id ReqID, masters []*master, duration time.Duration, force bool) {
 	for _, m := range masters {
-		// They do not know of it, and need none of our votes.
+		// Redis Sentinels ignore maintenance, and enough of them can elect a leader among themselves.
 		if unsupported := m.originals(); unsupported >= quorum.Need(m.voters(), m.options.Quorum) && !force {
 			c.refuse(id, "ERR Maintenance would not be effective: "+itoa(unsupported)+" of "+itoa(m.voters())+
 				" Sentinels do not support it and can fail over without the others. Add FORCE to continue anyway. "+c.unsupportedPeers(m))
@@ -166,12 +169,14 @@ func (c *Core) awaitMaintenance(id ReqID, masters []*master) {
 	c.awaitAcks(w)
 }
 
-// maintenanceStamp is above that of all that was said before.
+// maintenanceStamp returns the stamp for a new state. It exceeds the previous one even if the clock is behind, because
+// the highest stamp wins.
 func (c *Core) maintenanceStamp(m *master) int64 {
 	return max(c.now.Wall, m.options.Maintenance.Stamp+1)
 }
 
-// setMaintenance takes a newer word, and passes it on.
+// setMaintenance applies a newer maintenance state, logs the change and sends it to the peers. A duration of 0 ends
+// maintenance.
 func (c *Core) setMaintenance(m *master, state conf.Maintenance, duration time.Duration) {
 	was, wouldEnd := c.inMaintenance(m), m.maintained
 	c.noteMaintenance(m, state, c.now.Mono+duration)
@@ -214,7 +219,8 @@ func (c *Core) tellMaintenance(p *peer) {
 		[]string{"SENTINEL", "MAINTENANCE", m.familyName()})
 }
 
-// hearMaintenance takes the word of a peer, if it is newer than ours.
+// hearMaintenance applies the state that a peer has sent, if it is newer than this Sentinel's. It replies OK either
+// way.
 func (c *Core) hearMaintenance(id ReqID, m *master, args cmdargs.Maintenance) {
 	if args.HasBadValue {
 		c.refuse(id, textNotNumber)
@@ -231,7 +237,8 @@ func (c *Core) hearMaintenance(id ReqID, m *master, args cmdargs.Maintenance) {
 	c.reply(id, resp.OK)
 }
 
-// resumeMaintenance goes on with what the file says.
+// resumeMaintenance restores saved maintenance after a restart. The saved end is a wall-clock time, so the remainder is
+// capped in case the clock was set back.
 func (c *Core) resumeMaintenance(m *master) {
 	left := time.Duration(m.options.Maintenance.End-c.now.Wall) * time.Millisecond
 	if m.options.Maintenance.End > 0 && left > 0 {
@@ -239,7 +246,7 @@ func (c *Core) resumeMaintenance(m *master) {
 	}
 }
 
-// endMaintenance tells when its time is over.
+// endMaintenance clears and logs maintenance that has expired. It notifies no peer, because each has its own timer.
 func (c *Core) endMaintenance(m *master) {
 	if state := m.options.Maintenance; state.End > 0 && !c.inMaintenance(m) {
 		state.End = 0
@@ -248,7 +255,7 @@ func (c *Core) endMaintenance(m *master) {
 	}
 }
 
-// noteMaintenance notes what was said last. That of a shard is that of its cluster.
+// noteMaintenance stores and saves a maintenance state. All shards of a cluster share one state.
 //
 // Rule: CL-6.
 func (c *Core) noteMaintenance(m *master, state conf.Maintenance, until time.Duration) {
@@ -264,6 +271,7 @@ func (c *Core) noteMaintenance(m *master, state conf.Maintenance, until time.Dur
 	}
 }
 
+// maintenanceDue is when endMaintenance has work to do.
 func (c *Core) maintenanceDue(m *master) time.Duration {
 	if m.options.Maintenance.End > 0 {
 		return m.maintained

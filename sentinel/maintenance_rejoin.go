@@ -43,7 +43,8 @@ func (r *replica) lostItsMaster() bool {
 	return r.restartedUnassigned() || missedFailover || r.role == replication.Replica && r.followsFormerIP()
 }
 
-// maintenanceLeaves reports whether maintenance keeps this Sentinel from pointing the stray replica r to m.
+// maintenanceLeaves reports whether maintenance keeps this Sentinel from pointing the stray replica r to m. It does if
+// an operator may have moved r deliberately, or if a full sync from m could lose data.
 //
 // Rule: G-81, G-100.
 func (c *Core) maintenanceLeaves(m *master, r *replica) bool {
@@ -71,8 +72,9 @@ func (m *master) hasDataOf(r *replica) bool {
 	return m.copies.history.Contains(&m.info, &r.info)
 }
 
-// maintenanceHold is until when maintenance holds back an automatic failover of m. A hold that has
-// been lifted ends in the past, and the Sentinels' turns count from then.
+// maintenanceHold is until when maintenance delays an automatic failover of m. It does not delay that of a master which
+// has restarted without a role, if no data can be lost. Such a lifted hold ends in the past, and the Sentinels' turns
+// count from then.
 //
 // Rule: G-81, G-101.
 func (c *Core) maintenanceHold(m *master) time.Duration {
@@ -94,7 +96,8 @@ const (
 
 func (c *Core) isHeldByMaintenance(m *master) bool { return c.now.Mono < c.maintenanceHold(m) }
 
-// comebackObstacle says why d must not be carried out during maintenance, or returns "". m is unassigned.
+// comebackObstacle returns why d must not be carried out during maintenance, or "". m has restarted without a role, and
+// may get a replacement or its role back only if that loses no data and undoes nothing that an operator did.
 func (c *Core) comebackObstacle(m *master, d *decision) string {
 	comeback := bestcopy.Comeback{
 		Servers: c.reportedServers(m), Chosen: bestcopy.None, WasImporting: m.copies.wasImporting,
@@ -118,13 +121,14 @@ func (c *Core) comebackObstacle(m *master, d *decision) string {
 	return comeback.Obstacle()
 }
 
-// hasGroupID reports whether m has the group's latest replication ID. The record is saved before the history is.
+// hasGroupID reports whether m has the group's latest replication ID. The synchronous record counts too, because it is
+// saved before the history.
 func (m *master) hasGroupID() bool {
 	return m.copies.history.Recent(m.info.ReplID) || m.synchronous() && m.info.ReplID == m.sync.record.ReplID
 }
 
-// supersededReplicas returns the rows of the replicas that have no acknowledged write which the members
-// with the record's replication ID lack.
+// supersededReplicas returns the rows, as in reportedServers, of the replicas whose data need not be compared. They
+// have an older replication ID, and no acknowledged write that the members with the record's ID lack.
 func (m *master) supersededReplicas() (rows []int) {
 	record := &m.sync.record
 	if !m.synchronous() || bestcopy.OffsetIn(record.ReplID, &m.info) < record.Inherited.Offset {

@@ -342,7 +342,7 @@ var defects = []defect{
 	{name: "a late RELEASE ends what was renewed", test: "TestVotesWaitForLeases", in: "sentinel", edits: []edit{
 		{"sentinel/internal/lease/ledger.go", "|| held.serial > serial {", "|| held.serial <= 0 {"},
 	}},
-	{name: "the leases of a former life are forgotten", test: "TestARestartWaitsForTheLeasesOfBefore", edits: []edit{
+	{name: "the leases of a former life are forgotten", test: "TestRestartWaitsForEarlierLeases", edits: []edit{
 		{"sentinel/core.go", "c.bootLeases = now.Mono + leaseBoot", "_ = leaseBoot"},
 	}},
 	{name: "the own vote does not wait for leases", test: "TestTheOwnVoteWaitsForLeases", edits: []edit{
