@@ -64,7 +64,7 @@ func (c *Core) exactDue(n node) time.Duration {
 }
 
 // alignmentSlack returns how far n's due time may have moved forward without a touch. Periodic commands are aligned to
-// shared turns (alignTurn), which shift when the number of connections or of a link's users changes.
+// shared turns (pacing.Align), which shift when the number of connections or of a link's users changes.
 func (c *Core) alignmentSlack(n node) time.Duration {
 	l, ok := n.(*link)
 	if i, is := n.(*instance); is {

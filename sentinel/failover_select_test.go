@@ -71,7 +71,7 @@ func TestSelectionWaitsForTheFirstReplyOnANewConnection(t *testing.T) {
 func TestInfoRequestedBeforeASwitchIsUsed(t *testing.T) {
 	c, m := masterWithOneReplica(t)
 	r := m.replicas[0]
-	c.inherit(r.link, pending{is: sendInfo, at: c.now.Mono}, resp.Str("role:slave\r\nmaster_replid:"+peerID(1)+"\r\n"))
+	c.dispatch(r.link, pending{is: sendInfo, at: c.now.Mono}, resp.Str("role:slave\r\nmaster_replid:"+peerID(1)+"\r\n"))
 	require.Equal(t, peerID(1), r.info.ReplID)
 }
 

@@ -135,7 +135,8 @@ func (c *Core) resolved(in Resolved) {
 
 // allConnected reports whether n is in use and all its instances are connected.
 func allConnected(n *names.Entry[nameUsers]) bool {
-	return (len(n.Users.instances) > 0 || n.InSettings) && !slices.ContainsFunc(n.Users.instances, func(i *instance) bool { return !i.connected() })
+	isInUse := len(n.Users.instances) > 0 || n.InSettings
+	return isInUse && !slices.ContainsFunc(n.Users.instances, func(i *instance) bool { return !i.connected() })
 }
 
 // bindName notes by which host name i is known now; an IP is none. It is called
@@ -173,12 +174,12 @@ func (c *Core) unbindName(i *instance) {
 // applyIPs records what n resolves to and moves its instances there.
 func (c *Core) applyIPs(n *names.Entry[nameUsers], ips []string) {
 	hasMoved := n.SetIPs(ips)
-	bearers := slices.Clone(n.Users.instances) // merging may remove some
-	for _, i := range bearers {
+	instances := slices.Clone(n.Users.instances) // merging may remove some
+	for _, i := range instances {
 		c.followName(i, n, ips)
 		c.noteAddresses(i)
 	}
-	for _, i := range bearers {
+	for _, i := range instances {
 		c.mergeReplicas(i.of)
 		if hasMoved && i.kind != kindPeer {
 			c.shareServerIPs(i.of)
@@ -245,12 +246,12 @@ func (c *Core) mergeReplicas(m *master) {
 			if named == keep || isLiteral(named.addr.Host) || !named.addr.Same(keep.addr) {
 				continue
 			}
-			lose := named
+			duplicate := named
 			// The one that is connected has the clocks and the INFO that a choice will need.
 			if named.promoted || named.connected() && !keep.connected() {
-				keep, lose = named, keep
+				keep, duplicate = named, keep
 			}
-			if lose.promoted {
+			if duplicate.promoted {
 				break // never while a failover is at it
 			}
 			keep.addr.Host = named.addr.Host
@@ -258,7 +259,7 @@ func (c *Core) mergeReplicas(m *master) {
 			c.bindName(&keep.instance)
 			keep.addr = keep.addr.WithAlias(keep.boundName.OtherFamily(keep.addr.IP))
 			keep.noteReached()
-			c.removeReplica(m, lose)
+			c.removeReplica(m, duplicate)
 			k = -1 // the list has changed
 			break
 		}
@@ -269,4 +270,14 @@ func (c *Core) mergeReplicas(m *master) {
 func isLiteral(host string) bool {
 	_, ok := conf.CanonicalIP(host)
 	return ok
+}
+
+// endpointText is an address as scripts and events show it.
+type endpointText struct {
+	host string
+	port int
+}
+
+func (c *Core) text(a replication.Addr) endpointText {
+	return endpointText{a.Shown(c.announceHostnames), a.Port}
 }

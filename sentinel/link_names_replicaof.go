@@ -138,11 +138,16 @@ func (c *Core) needsMasterIP(m *master, r *replica) bool {
 // considerFollowingByIP gives the master's IP to a replica that has its name, as after FAILOVER or from
 // a Sentinel that knew no IP, or that has an IP which it cannot reach. It runs after each INFO reply of r.
 func (c *Core) considerFollowingByIP(m *master, r *replica) {
-	if m.boundName == nil || !m.mayFollowIPs() || c.now.Mono-r.demotedAt < demoteAgain || !c.needsMasterIP(m, r) {
+	if m.boundName == nil || !m.mayFollowIPs() {
+		return
+	}
+	justRepointed := c.now.Mono-r.demotedAt < demoteAgain // its INFO may not show the last SLAVEOF yet
+	if justRepointed || !c.needsMasterIP(m, r) {
 		return
 	}
 	ip := c.replicaofHost(&r.instance, m.addr)
-	if !isLiteral(ip) || ip == r.info.MasterHost || !c.mayTouchLink(m, r) || !c.ensureSafeToRedial(m, r) {
+	isNewIP := isLiteral(ip) && ip != r.info.MasterHost
+	if !isNewIP || !c.mayTouchLink(m, r) || !c.ensureSafeToRedial(m, r) {
 		return
 	}
 	r.noteRepointed(c.now.Mono)

@@ -42,7 +42,8 @@ func (c *Core) watchName(l *link) {
 		return
 	}
 	period := c.params.InfoPeriod
-	if !m.connected() || m.link.silence(c) >= c.params.PingPeriod || m.sdown || i.replica != nil && i.replica.stray() {
+	masterMayFail := !m.connected() || m.link.silence(c) >= c.params.PingPeriod || m.sdown
+	if masterMayFail || i.replica != nil && i.replica.stray() {
 		period = c.params.PingPeriod
 	}
 	if c.now.Mono-n.StartedAt >= period {
@@ -56,7 +57,8 @@ func (c *Core) watchName(l *link) {
 // Rule: B-1126.
 func (c *Core) recheckName(r *replica) {
 	m := r.of
-	if n := r.boundName; n != nil && (m.sdown || m.failover.state != stateNone) && n.StartedAt < c.freshSince(m) {
+	mayBePromoted := m.sdown || m.failover.state != stateNone
+	if n := r.boundName; n != nil && mayBePromoted && n.StartedAt < c.freshSince(m) {
 		c.resolveAgain(&r.instance)
 	}
 	// The replica's name may be this host's own, which shows nothing about DNS (M-7).
@@ -69,7 +71,10 @@ func (c *Core) recheckName(r *replica) {
 // started at or after since has returned.
 func (i *instance) awaitsLookup(since time.Duration) bool {
 	n := i.boundName
-	return n != nil && n.InFlight && !n.Unresponsive && n.CheckedAt < since && !i.of.hasServiceIP(i.addr)
+	if n == nil || !n.InFlight || n.Unresponsive { // no result can be expected soon
+		return false
+	}
+	return n.CheckedAt < since && !i.of.hasServiceIP(i.addr) // the IP of a Service does not move
 }
 
 // nameUnchecked reports whether i's name has not been resolved since the connection was
@@ -83,7 +88,8 @@ func (i *instance) nameUnchecked() bool { return i.awaitsLookup(i.link.cmd.upAt)
 //
 // Rule: B-1126.
 func (c *Core) awaitsNames(m *master, best *replica) bool {
-	if c.announceHostnames && best.awaitsLookup(max(c.freshSince(m), best.link.cmd.upAt)) && c.now.Mono-best.boundName.StartedAt < names.LookupPatience {
+	isUnverified := c.announceHostnames && best.awaitsLookup(max(c.freshSince(m), best.link.cmd.upAt))
+	if isUnverified && c.now.Mono-best.boundName.StartedAt < names.LookupPatience {
 		return true
 	}
 	return slices.ContainsFunc(m.replicas, func(r *replica) bool {
@@ -96,7 +102,8 @@ func (c *Core) awaitsNames(m *master, best *replica) bool {
 func (u *nameUsers) partialAnswer(ips []string) bool {
 	isIPv6 := func(ip string) bool { return strings.Contains(ip, ":") }
 	return slices.ContainsFunc(u.instances, func(i *instance) bool {
-		return i.connected() && !i.sdown && !slices.ContainsFunc(ips, func(ip string) bool { return isIPv6(ip) == isIPv6(i.addr.IP) })
+		hasSameFamily := func(ip string) bool { return isIPv6(ip) == isIPv6(i.addr.IP) }
+		return i.connected() && !i.sdown && !slices.ContainsFunc(ips, hasSameFamily)
 	})
 }
 

@@ -1,6 +1,10 @@
 package sentinel
 
-import "time"
+import (
+	"time"
+
+	"gosentinel/sentinel/internal/pacing"
+)
 
 // Idle traffic costs by the packet, at both ends, and little by the command in
 // it. So what an instance is to be sent within half a ping period of a PING
@@ -14,14 +18,7 @@ import "time"
 // takePhase is the next part of d.
 func (c *Core) takePhase(d time.Duration) time.Duration {
 	c.phases++
-	return partOf(d, c.phases)
-}
-
-// partOf is the k-th of a sequence of parts of d, from 0 up to d, that fill it
-// evenly however many are drawn: those of the golden ratio.
-func partOf(d time.Duration, k uint64) time.Duration {
-	share := time.Duration(k * 0x9E3779B97F4A7C15 >> 40)
-	return d>>24*share + d&(1<<24-1)*share>>24 // d*share may not fit
+	return pacing.Phase(d, c.phases)
 }
 
 // staggerTurns lets the next PING, INFO and hellos on a connection just
@@ -49,7 +46,8 @@ func (c *Core) sendAheadUntil(i *instance) time.Duration {
 	if l.lastPing == now {
 		return soon
 	}
-	if min(c.infoDue(i), c.helloDue(i)) <= now && !l.waits && l.pingDue(c) <= soon {
+	hasCommandDue := min(c.infoDue(i), c.helloDue(i)) <= now
+	if hasCommandDue && !l.waits && l.pingDue(c) <= soon {
 		c.ping(l)
 		c.touch(l)
 		return soon
@@ -65,18 +63,6 @@ func (c *Core) sendAhead(l *link) {
 	}
 }
 
-// turnBatch is how many instances of a crowd take their turn at one moment, so that
-// the shell wakes up once for them. Four times as many gained nothing that could be
-// measured (ADR 0006).
-const turnBatch = 16
-
-// alignTurn moves the time of something that happens once in each period, and that
-// n others do too, forward to a moment that it shares with about bunch of them.
-func alignTurn(due, period time.Duration, n int) time.Duration {
-	grid := max(1, min(period/20, period*turnBatch/time.Duration(n)))
-	return due - due%grid
-}
-
 // crowded is how many connections make a crowd.
 const crowded = 64
 
@@ -85,9 +71,9 @@ const crowded = 64
 func (c *Core) turn(l *link, due, period time.Duration) time.Duration {
 	switch {
 	case len(l.users) > 1:
-		return alignTurn(due, period, len(l.users))
+		return pacing.Align(due, period, len(l.users))
 	case len(c.conns) >= crowded:
-		return alignTurn(due, period, len(c.conns)/2)
+		return pacing.Align(due, period, len(c.conns)/2)
 	}
 	return due
 }

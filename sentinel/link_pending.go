@@ -213,52 +213,50 @@ func (c *Core) answer(in *Answer) {
 	}
 	c.hearWords(cn, p.is, &in.Value)
 	c.recordReply(cn, p.is, &in.Value)
-	if p.inst == nil || p.inst.gone || p.inst.link != cn.link {
-		c.inherit(cn.link, p, in.Value)
-		return
-	}
 	c.dispatch(cn.link, p, in.Value)
 }
 
-// inherit takes a reply to who is behind l now. A replica that a switch made
-// anew has no other INFO yet, and its own question may be answered late; what
-// an old master was told as a master, it answers as a replica. What a peer says
-// of itself concerns all masters that share its link.
+// dispatch passes a reply to its handler. The instance for which the command was sent may have left l since, as in a
+// master switch. Replies that describe the process behind l then go to the link's current user; others are dropped.
 //
-// Rule: B-731, E-50, E-52, E-57.
-func (c *Core) inherit(l *link, p pending, v resp.Value) {
-	switch i := l.users[0]; {
+// Rule: B-122, B-731, E-50, E-52, E-57.
+func (c *Core) dispatch(l *link, p pending, v resp.Value) {
+	i := p.inst
+	isInherited := i == nil || i.gone || i.link != l
+	if isInherited {
+		i = l.users[0]
+	}
+	switch {
 	case p.is == sendPing:
 		c.pong(l, v)
 	case p.is == sendKindQuestion:
 		c.kindReply(l, v)
 	case p.is == sendIdentity:
 		c.identityReply(l, v)
-	case p.is == sendDelivery:
-		c.deliveryReply(l, p.delivery, v)
-	case p.is == sendInfo && i.kind == kindReplica:
-		c.inheritedInfoReply(i, v, p.at)
-	case p.is == sendOrder:
+	case p.is == sendOrder: // an old master is listed as a replica by the time it replies to its demotion
 		c.orderReply(i, &p, v)
 	case p.is == sendRest:
 		c.restReply(i, v)
 	case p.is >= sendClusterInfo:
 		c.nodeReply(i, p.is, v)
+	case !isInherited:
+		c.dispatchToRequester(l, p, v)
+	case p.is == sendDelivery: // sent for no instance
+		c.deliveryReply(l, p.delivery, v)
+	case p.is == sendInfo && i.kind == kindReplica: // a replica that a switch re-created has no other INFO yet
+		c.inheritedInfoReply(i, v, p.at)
 	}
 }
 
-func (c *Core) dispatch(l *link, p pending, v resp.Value) {
+// dispatchToRequester handles the replies that are valid only for the instance for which the command was sent.
+func (c *Core) dispatchToRequester(l *link, p pending, v resp.Value) {
 	switch p.is {
-	case sendPing:
-		c.pong(l, v)
 	case sendInfo:
 		c.infoReply(p.inst, v, p.at)
 	case sendHello:
 		c.helloAcknowledged(p.inst, v)
 	case sendAsk:
 		c.askReply(p.inst.peer, v, p)
-	case sendKindQuestion:
-		c.kindReply(l, v)
 	case sendListQuestion:
 		c.listReply(p.inst.peer, v)
 	case sendPeerList:
@@ -271,12 +269,6 @@ func (c *Core) dispatch(l *link, p pending, v resp.Value) {
 		c.priorityReply(l, p.inst.of, v)
 	case sendServerQuery:
 		c.serversReply(p.inst.peer, v, p)
-	case sendIdentity:
-		c.identityReply(l, v)
-	case sendOrder:
-		c.orderReply(p.inst, &p, v)
-	case sendRest:
-		c.restReply(p.inst, v)
 	case sendNotice:
 		c.noticeReply(p.inst.peer, v, p)
 	case sendDurability:
@@ -297,9 +289,5 @@ func (c *Core) dispatch(l *link, p pending, v resp.Value) {
 		c.failoverReply(p.inst.of, v)
 	case sendClientList:
 		c.clientListReply(p.inst.of, v)
-	default:
-		if p.is >= sendClusterInfo {
-			c.nodeReply(p.inst, p.is, v)
-		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/connerr"
+	"gosentinel/sentinel/internal/pacing"
 )
 
 // restartClocks makes the ping clocks those of a link just created; the next
@@ -138,48 +139,41 @@ func (c *Core) pong(l *link, v resp.Value) {
 	}
 	switch {
 	case pong || strings.HasPrefix(v.Str, "LOADING") || strings.HasPrefix(v.Str, "MASTERDOWN"):
-		c.watchReplicationLinks(l)
-		c.noteReconnected(l)
-		c.pollShutdown(l)
-		l.smoothRTT(now - l.lastPing)
-		l.lastOK, l.okStall, l.waits, l.wellAt = now, c.stalled, false, now
-		l.failure = connerr.Failure{}
-		c.touch(l) // its next PING is due later than a repetition of this one was
-		// LOADING does not end a reboot: until PONG its data may be gone (B-313).
-		if i := l.users[0]; pong && i.kind == kindMaster {
-			i.of.endReboot()
-			// After a reconnect, only INFO shows whether it has restarted as a replica.
-			if i.reportedOnThisConnection() && i.info.Role == replication.Master {
-				i.of.copies.noteServed(now)
-			}
-		}
-		// The usual case, and it may have thousands of users.
-		if l.downs == 0 {
-			return
-		}
-		for _, i := range l.users {
-			if i.sdown {
-				c.touch(i)
-			}
-		}
+		c.noteAlive(l, pong)
 	case strings.HasPrefix(v.Str, "MISCONF"):
 		l.pingError = "MISCONF, because it cannot write to its disk"
-	// A script that runs too long makes a master look dead: end it, once for each
-	// time that it is down, as the original does.
-	case strings.HasPrefix(v.Str, "BUSY"):
+	case strings.HasPrefix(v.Str, "BUSY"): // a long script makes a server appear down
 		c.killBusyScript(l)
 	}
 }
 
-// smoothRTT takes a round trip into the average; a stall of ours is no round
-// trip, so it counts for at most a second.
-func (l *link) smoothRTT(r time.Duration) {
-	r = min(r, time.Second)
-	if l.rtt == 0 {
-		l.rtt = r
+// noteAlive handles a valid reply to PING, which ends the silence of the instance behind l.
+func (c *Core) noteAlive(l *link, isPong bool) {
+	now := c.now.Mono
+	c.watchReplicationLinks(l)
+	c.noteReconnected(l)
+	c.pollShutdown(l)
+	l.rtt = pacing.SmoothRTT(l.rtt, now-l.lastPing)
+	l.lastOK, l.okStall, l.waits, l.wellAt = now, c.stalled, false, now
+	l.failure = connerr.Failure{}
+	c.touch(l) // the next PING is due later than a retry of this one was
+	// LOADING does not end a reboot, because the server may have no data until it replies PONG (B-313).
+	if i := l.users[0]; isPong && i.kind == kindMaster {
+		i.of.endReboot()
+		// After a reconnect, only INFO shows whether it has restarted as a replica.
+		if i.reportedOnThisConnection() && i.info.Role == replication.Master {
+			i.of.copies.noteServed(now)
+		}
+	}
+	// Usually no user is SDOWN, and a link can have thousands of users.
+	if l.downs == 0 {
 		return
 	}
-	l.rtt = (7*l.rtt + r) / 8
+	for _, i := range l.users {
+		if i.sdown {
+			c.touch(i)
+		}
+	}
 }
 
 // silence is how long the instance behind l has owed an answer.
@@ -190,7 +184,9 @@ func (l *link) silence(c *Core) time.Duration { return max(0, c.now.Mono-l.silen
 //
 // Rule: B-310, R-18.
 func (l *link) silentSince(c *Core) time.Duration {
-	if !l.waits && l.cmd.state != connClosed || l.unseen && l.downs == 0 {
+	isResponsive := !l.waits && l.cmd.state != connClosed
+	isLocalFault := l.unseen && l.downs == 0 // a local error neither starts nor ends SDOWN
+	if isResponsive || isLocalFault {
 		return farAway
 	}
 	since, stall := l.lastOK, l.okStall

@@ -1,11 +1,10 @@
 package sentinel
 
 import (
-	"fmt"
 	"time"
 
 	"gosentinel/internal/rules/reach"
-	"gosentinel/sentinel/status"
+	"gosentinel/sentinel/internal/connerr"
 )
 
 // This file collects the evidence for unreachable-after, from which package reach decides.
@@ -179,11 +178,11 @@ func (c *Core) earliestUnreachable(m *master) time.Duration {
 }
 
 func (c *Core) probeHost(m *master) {
-	c.lastLink++
-	c.hostProbes[c.lastLink] = m.link
+	id := c.nextLinkID()
+	c.hostProbes[id] = m.link
 	addr := m.addr.WithAlias("")
 	addr.IP = m.link.cmd.ip
-	c.emitNow(Dial{Link: c.lastLink, Addr: addr, Timeout: c.reachTiming(m).Grace(), Mute: true, Abortive: true, NoTLS: true})
+	c.emitNow(Dial{Link: id, Addr: addr, Timeout: c.reachTiming(m).Grace(), Mute: true, Abortive: true, NoTLS: true})
 }
 
 // hostProbeAccepted ends the verdict, because the server may only be busy. In synchronous mode, SDOWN
@@ -226,10 +225,9 @@ func (c *Core) hostEvidence(m *master) (code, text string) {
 	l := m.link
 	switch {
 	case m.refusedEnd() <= c.now.Mono:
-		return "refused", fmt.Sprintf("its host has refused connections for %s, refused-after is %s", status.Lasting(c.now.Mono-l.refusedSince), status.Lasting(m.refusedAfter))
+		return "refused", connerr.RefusedEvidence(c.now.Mono-l.refusedSince, m.refusedAfter)
 	case m.isUnreachable():
-		return "unreachable", fmt.Sprintf("its host has not acknowledged TCP data for %s and has answered no new connection, unreachable-after is %s",
-			status.Lasting(c.now.Mono-l.reach.Since), status.Lasting(m.unreachableAfter))
+		return "unreachable", connerr.UnreachableEvidence(c.now.Mono-l.reach.Since, m.unreachableAfter)
 	}
 	return "", ""
 }

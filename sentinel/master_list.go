@@ -13,6 +13,7 @@ import (
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/hello"
+	"gosentinel/sentinel/internal/pacing"
 )
 
 // addMaster starts to monitor a master. sh is nil unless the master is a shard of a cluster.
@@ -57,7 +58,7 @@ func (c *Core) newMaster(name string, addr replication.Addr, options conf.Option
 	m.role = replication.Master
 	m.info = unreported()
 	m.node.m = m
-	m.findings.next = c.now.Mono + findEvery + partOf(findEvery, uint64(len(c.masters))) // spreads the checks of many masters
+	m.findings.next = c.now.Mono + findEvery + pacing.Phase(findEvery, uint64(len(c.masters))) // spreads the checks of many masters
 	m.election.reset()
 	m.discovery.reset(c.now.Mono)
 	return m

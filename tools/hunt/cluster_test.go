@@ -42,7 +42,7 @@ var clusterDefects = []defect{
 		{"sentinel/cluster_shard.go", "return rc.continues(s, m) },", "return false },"},
 	}},
 	{name: "an order is delivered when the cut ends", transcript: "cluster-late-order.txt", shows: `0-16383 10.0.0.2:6381`, edits: []edit{
-		{"sentinel/link.go", "Abortive: ofShard", "Abortive: ofShard && false"},
+		{"sentinel/link_conn.go", "Abortive: ofShard", "Abortive: ofShard && false"},
 	}},
 	{name: "an order that was given up stays on its connection", transcript: "cluster-late-order.txt", shows: `0-16383 10.0.0.2:6381`, edits: []edit{
 		{"sentinel/failover_wait.go", "c.withdrawOrder(r)", ""},
