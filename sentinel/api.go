@@ -10,25 +10,23 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// Stamp is the time at which an input happened, read by the caller once per
-// input.
+// Stamp is the time of an input. The caller reads the clocks once per input.
 type Stamp struct {
-	Mono time.Duration // monotonic, from an arbitrary zero; never goes back; all timeouts use it
-	Wall int64         // Unix milliseconds; may jump; no timeout uses it but to find that the machine slept (R-9, W-21)
+	Mono time.Duration // monotonic, from an arbitrary zero; all timeouts use it
+	Wall int64         // Unix milliseconds; may jump, so no timeout uses it; also detects a suspended host (R-9, W-21)
 	Zone int           // seconds east of UTC, for log text
 }
 
 type (
-	// LinkID names one connection to one instance; never reused, never 0.
+	// LinkID identifies one connection. It is never reused, and never 0.
 	LinkID uint64
-	// Tag names one Send; its answer carries the same Tag. Never 0.
+	// Tag identifies a Send, and is repeated in its Answer. 0 requests no Answer.
 	Tag uint64
-	// ReqID names one command received from a client or a peer.
+	// ReqID identifies a command received from a client or a peer.
 	ReqID uint64
-	// JobID names one run of a script.
+	// JobID identifies one run of a script.
 	JobID uint64
-	// Seq counts changes of durable state: a write covers all up to its Seq.
-	// 0 means "needs no write".
+	// Seq numbers the changes of durable state. A write covers all changes up to its Seq; 0 needs no write.
 	Seq uint64
 )
 
@@ -36,81 +34,74 @@ type (
 type Input interface{ isInput() }
 
 type (
-	// Tick says that NextDeadline has passed.
+	// Tick reports that NextDeadline has passed.
 	Tick struct{}
-	// LinkUp says that a dialled connection is established. Local is the IP of
-	// its own end.
+	// LinkUp reports that a dialled connection is established. Local is the IP of this Sentinel's end.
 	LinkUp struct {
 		Link  LinkID
 		Local string
 	}
-	// LinkDown says that a connection is gone or could not be made. It comes
-	// at most once per Dial, and no input of that link follows. Refused is
-	// set when nobody listens there: the connect was refused. Ours is set when
-	// it could not even be tried, for want of descriptors say.
+	// LinkDown reports that a connection has ended or could not be established. It comes at most once per Dial, and is
+	// the last input of that connection.
 	LinkDown struct {
 		Link    LinkID
-		Refused bool
+		Refused bool // the host refused the connection: its port is closed
 		Reason  string
-		Ours    bool
+		Ours    bool // a local error prevented the attempt, such as a lack of file descriptors
 	}
-	// Answer is the last reply of a Send.
+	// Answer is the reply to the last command of a Send.
 	Answer struct {
 		Tag   Tag
 		Value resp.Value
 	}
-	// Hello is a message on the hello channel of a subscribed link. A Payload
-	// of nil is the confirmation of the subscription; Failed says that it was
-	// refused, with the words in Payload.
+	// Hello is a message on the hello channel of a Pub/Sub connection. A nil Payload confirms the subscription. Failed
+	// means that SUBSCRIBE was rejected, and Payload is then the error text.
 	Hello struct {
 		Link    LinkID
 		Payload []byte
 		Failed  bool
 	}
-	// Request is a SENTINEL, ROLE, PUBLISH or INFO command that the listener has
-	// found and allowed: Command is what the words in Args name, never an alias.
-	// Args[0] may be a new name of it (see Name). Client is the name that the
-	// connection gave itself, or its host for SENTINEL LEASE with REFUSING. NotExecutable are those of ScriptPaths that
-	// access(2) does not let us execute. MayVote is set for a PUBLISH whose client may
-	// also run SENTINEL IS-MASTER-DOWN-BY-ADDR, as a peer does.
+	// Request is a SENTINEL, ROLE, PUBLISH or INFO command that the listener has looked up and authorized.
 	Request struct {
-		ID            ReqID
-		Client        string
-		Command       *command.Command
-		Args          [][]byte
+		ID ReqID
+		// Client is the connection's name, or its host for SENTINEL LEASE with REFUSING.
+		Client string
+		// Command is the command that Args name, never an alias. Args[0] may be a renamed form of it (see Name).
+		Command *command.Command
+		Args    [][]byte
+		// NotExecutable lists those ScriptPaths that access(2) does not allow this process to execute.
 		NotExecutable []string
-		MayVote       bool
+		// MayVote is set for a PUBLISH whose client may also run SENTINEL IS-MASTER-DOWN-BY-ADDR, as a peer does.
+		MayVote bool
 	}
-	// Resolved answers Resolve: the IPs, best first, or a Reason why not.
+	// Resolved is the result of Resolve: the IPs, best first, or the Reason for a failure.
 	Resolved struct {
 		Host   string
 		IPs    []string
 		Reason string
 	}
-	// Persisted answers Persist. A non-empty Reason says that the write failed. One
-	// of Seq 0 answers none: the file could not be written at the start, which the
-	// core hears before all else, and then how each further try has ended.
+	// Persisted is the result of Persist. A non-empty Reason means that the write failed. Seq 0 belongs to no Persist:
+	// as the first input it reports that the file could not be written at startup, and later the result of each retry.
 	Persisted struct {
 		Seq    Seq
 		Took   time.Duration
 		Reason string
 	}
-	// ScriptUp says that a script was started; PID 0 says it could not be.
+	// ScriptUp reports that a script has started, or with PID 0 that it could not start.
 	ScriptUp struct {
 		Job JobID
 		PID int
 	}
-	// ScriptDone says how a script ended: by Signal, if not 0, or with Code.
+	// ScriptDone reports that a script has ended: by Signal if that is not 0, and otherwise with exit status Code.
 	ScriptDone struct {
 		Job          JobID
 		Code, Signal int
 	}
-	// Slept says that the machine was suspended for that long since the last
-	// input: real time that Mono does not count. It comes before all that has
-	// come since.
+	// Slept reports that the host was suspended since the last input, for real time that Mono does not count. It
+	// precedes all inputs that have arrived since.
 	Slept struct{ For time.Duration }
-	// Stopping says that the process is about to exit. The caller should continue to deliver
-	// inputs for a moment while Reattaching reports true.
+	// Stopping reports that the process is about to exit. The caller should continue to deliver inputs briefly while
+	// Reattaching reports true.
 	Stopping struct{}
 )
 
@@ -127,66 +118,56 @@ func (ScriptDone) isInput() {}
 func (Slept) isInput()      {}
 func (Stopping) isInput()   {}
 
-// Action is anything that a Sentinel can ask of the world. The set is sealed.
+// Action is anything that the core can request from its caller. The set is sealed.
 type Action interface{ isAction() }
 
 type (
-	// Persist says that the durable state is dirty up to Seq; the shell takes
-	// it with Durable when the disk is free.
+	// Persist reports unsaved changes up to Seq. The caller fetches the state with Durable when no other write is in
+	// progress.
 	Persist struct{ Seq Seq }
-	// Dial opens a connection; commands may be sent on it at once, they wait
-	// in its queue. The attempt ends with LinkDown after Timeout. PubSub says
-	// that the link is for SUBSCRIBE: what arrives on it becomes Hello inputs. Mute
-	// says that nothing that arrives becomes an input: what is sent on it may have no
-	// reply at all. Abortive says that what has not reached the far end when the link
-	// is hung up, or the process ends, never does. NoTLS says that LinkUp follows the TCP
-	// handshake, which the kernel completes even for a busy server.
+	// Dial opens a connection. Commands may be sent immediately, and are queued until it is established.
 	Dial struct {
 		Link     LinkID
 		Addr     replication.Addr
-		Timeout  time.Duration
-		PubSub   bool
-		Mute     bool
-		Abortive bool
-		NoTLS    bool
+		Timeout  time.Duration // the attempt then ends with LinkDown
+		PubSub   bool          // for SUBSCRIBE: whatever arrives becomes a Hello input
+		Mute     bool          // replies are discarded, so it may carry commands that have none
+		Abortive bool          // undelivered data is discarded at Hangup or when the process exits
+		NoTLS    bool          // LinkUp follows the TCP handshake, which the kernel completes even for a busy server
 	}
-	// Hangup closes a connection, after delivering what was sent on it
-	// already, unless it is abortive; nothing is heard of that link any more. While the disk is sick
-	// it waits for none of that which has to wait for a write (see package outbox).
+	// Hangup closes a connection, which then produces no more inputs. Commands already sent are delivered first, unless
+	// the connection is abortive. While a disk write is stalled, commands that wait for it are dropped instead (see
+	// package outbox).
 	Hangup struct{ Link LinkID }
-	// Send, handed out as a pointer, queues commands on a link, pipelined as they stand (renames, MULTI,
-	// EXEC included). Answer is the last reply. Tag 0 wants no answer; the
-	// PINGs of a connection are one Send with one Tag. Secret
-	// says that the last word of each is a password, which no log or trace may
-	// show.
+	// Send pipelines commands on a connection exactly as given: renames, MULTI and EXEC are already in Cmds. It is
+	// emitted as a pointer. Only the last reply becomes an Answer, and none does with Tag 0. All PINGs of a connection
+	// reuse one Send and one Tag.
 	Send struct {
 		Link   LinkID
 		Tag    Tag
 		Cmds   [][]string
-		Secret bool
+		Secret bool // the last argument of each command is a password, which no log or trace may show
 	}
-	// Respond answers a Request. IfNotSaved, when not the zero Value, is sent
-	// instead if the write it waits for failed.
+	// Respond replies to a Request. If the write that it waits for fails, a non-zero IfNotSaved is sent instead.
 	Respond struct {
 		ID                ReqID
 		Value, IfNotSaved resp.Value
 	}
-	// Emit tells an event: a log line and, unless log-only, a Pub/Sub message.
+	// Emit logs an event and, unless the event is log-only, publishes it.
 	Emit struct{ Event event.Event }
-	// Tell sends a message to those who have subscribed to exactly this channel.
+	// Tell publishes a message to the subscribers of exactly this channel.
 	Tell struct{ Channel, Payload string }
-	// KeepReport hands in what became of an outage or a change of a master; a
-	// later one with the same ID takes its place.
+	// KeepReport stores the report of an outage or a master change. It replaces an earlier one with the same ID.
 	KeepReport struct{ Report *status.Report }
-	// Show says what the View answers for a master from now on.
+	// Show sets the address that the View returns for a master, or with Gone removes the master from it.
 	Show struct {
 		Master string
 		Host   string
 		Port   int
 		Gone   bool
 	}
-	// DiskSick says whether a write takes too long. While it is Silent, too,
-	// what clients and peers ask waits, PING and the View included.
+	// DiskSick reports whether a disk write is stalled. While Silent is set too, all requests of clients and peers
+	// wait, including PING and queries of the View.
 	DiskSick struct{ On, Silent bool }
 	// SetLogLevel carries out SENTINEL CONFIG SET loglevel.
 	SetLogLevel struct{ Level string }
@@ -197,9 +178,9 @@ type (
 	}
 	// KillJob sends SIGKILL to a script.
 	KillJob struct{ Job JobID }
-	// Resolve looks a host name up in the background.
+	// Resolve starts a background lookup of a host name.
 	Resolve struct{ Host string }
-	// Exit ends the process at once (SENTINEL SIMULATE-FAILURE).
+	// Exit ends the process immediately (SENTINEL SIMULATE-FAILURE).
 	Exit struct{ Code int }
 )
 
@@ -219,7 +200,7 @@ func (KillJob) isAction()     {}
 func (Resolve) isAction()     {}
 func (Exit) isAction()        {}
 
-// Effect is an Action that must wait until write After is on disk.
+// Effect is an Action that must wait until the changes up to After are on disk.
 type Effect struct {
 	After  Seq
 	Action Action

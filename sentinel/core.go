@@ -18,21 +18,20 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// tickEvery is the longest time between two Ticks: TILT is defined by ticks
-// that come late.
+// tickEvery is the longest time between two Ticks. Even an idle core needs them, because a late tick is how it detects
+// a stall and enters TILT.
 const tickEvery = 100 * time.Millisecond
 
-// Core is one Sentinel: no goroutines, clock, sockets, files or globals; one
-// caller at a time. Same boot, seed and inputs give the same effects, byte for
-// byte.
+// Core is one Sentinel. It uses no goroutines, clocks, sockets, files or globals, and is not safe for concurrent use.
+// The same boot state, seed and inputs produce the same effects, byte for byte.
 type Core struct {
-	now Stamp
+	now Stamp // of the current step
 	rng *rng.Rand
 
 	myID  string
-	idSeq Seq // the write of myID, if it was made in this life
+	idSeq Seq // the change that saves myID, if this process generated it
 	epochState
-	general  conf.State // boot, for the general settings it carries
+	general  conf.State // the boot state without its masters and clusters, for the global settings
 	logLevel string
 
 	denyScripts       bool
@@ -40,13 +39,13 @@ type Core struct {
 	announceHostnames bool
 	announceIP        string
 	announcePort      int
-	movedAt           time.Duration   // when that changed; never
-	ownIPs            map[string]bool // that our connections have had
-	clone             problems.RunIDConflict
-	stamps            hello.Stamps
+	movedAt           time.Duration          // when the announced address last changed; never if it has not
+	ownIPs            map[string]bool        // local IPs of recent connections
+	clone             problems.RunIDConflict // detects another Sentinel with this run ID
+	stamps            hello.Stamps           // timestamps of signed hellos, which prevent replays
 	peerUser          string
 	peerPass          conf.Secret
-	params            periods.Periods
+	params            periods.Periods // set by SENTINEL DEBUG
 
 	masters []*master // in the order they were added
 	byName  map[string]*master
@@ -58,15 +57,15 @@ type Core struct {
 	shutdownState
 
 	clusters []*redisCluster
-	calls    map[LinkID]*redisCluster // connections to seeds
+	calls    map[LinkID]*redisCluster // connections to cluster seeds
 
 	scheduler
-	phases uint64 // that were drawn
+	phases uint64 // how many offsets takePhase has returned
 
 	access      Access
 	accessKnown bool                 // an Access input has arrived
 	certificate diagnose.Certificate // zero without TLS
-	lacksAcks   bool                 // the system has no evidence for unreachable-after
+	lacksAcks   bool                 // the kernel does not report the TCP state that unreachable-after needs
 
 	proxies []ProxyService
 
@@ -78,8 +77,8 @@ type Core struct {
 	admission       admission
 	voteGates
 
-	leases     map[string]*leases // by name of their master (P-27)
-	bootLeases time.Duration      // when those of a former life are over; never = there were none (P-25)
+	leases     map[string]*leases // by master name, so that they outlive RESET and REMOVE (P-27)
+	bootLeases time.Duration      // when the previous process's leases expire; never if it granted none (P-25)
 
 	scripts      scriptNode
 	monitors     []*pendingMonitor
@@ -88,15 +87,14 @@ type Core struct {
 	simulate     simulation
 	dying        bool // a simulated failure was reached: nothing follows its Exit
 	badHello     badHellos
-	counts       status.Counts // but for those that are kept elsewhere, see Vitals
+	counts       status.Counts // the counters that no other field holds; see Vitals
 
-	out   []Effect        // of this step, behind room for its Persist; its memory is used again
-	table resptable.Table // room for the next listing
+	out   []Effect        // the effects of this step; out[0] is reserved for Persist
+	table resptable.Table // reused buffer for replies that list instances
 }
 
-// New makes a Core from the state in sentinel.conf. Its error says what is
-// wrong with boot, which conf has checked already. The caller carries out
-// Start's effects before it steps.
+// New creates a Core from the state in sentinel.conf. It returns an error if boot is invalid, although conf has already
+// checked it. The caller must carry out the effects of Start before the first Step.
 func New(now Stamp, boot conf.State, seed uint64) (*Core, error) {
 	c := &Core{
 		now: now, rng: rng.New(seed),
@@ -128,8 +126,8 @@ func New(now Stamp, boot conf.State, seed uint64) (*Core, error) {
 	}
 	c.byAddr.Init()
 	c.names.Init()
-	// Over all masters before any is loaded: without a leader-epoch line a ballot starts at this
-	// epoch (E-21).
+	// The epoch must be final before any master is loaded. A ballot without a leader-epoch line starts at it, which
+	// prevents a second vote in an earlier epoch (E-21).
 	for _, m := range boot.AllMasters() {
 		c.epoch = max(c.epoch, quorum.Epoch(m.ConfigEpoch))
 	}
@@ -138,7 +136,7 @@ func New(now Stamp, boot conf.State, seed uint64) (*Core, error) {
 			return nil, err
 		}
 	}
-	if boot.Leases { // the file does not record on which masters
+	if boot.Leases { // the file does not record which masters had leases, so assume all
 		for _, m := range c.masters {
 			m.proxiedUntil = now.Mono + leaseMemory
 		}
@@ -151,9 +149,8 @@ func New(now Stamp, boot conf.State, seed uint64) (*Core, error) {
 	return c, nil
 }
 
-// Start returns the effects of the first moment: a write if the run id had to
-// be generated, the log line of the run id, what the View shows, +monitor of
-// every master. Called once, before the first Step.
+// Start returns the initial effects: a write if the run ID had to be generated, the log line of the run ID, and each
+// master's View entry and +monitor event. Call it once, before the first Step.
 //
 // Rule: B-1103.
 func (c *Core) Start() []Effect {
@@ -170,17 +167,16 @@ func (c *Core) Start() []Effect {
 	return c.finish()
 }
 
-// Step applies one input and returns what to do, in order, in a slice that the
-// next Step uses again; what is in it is immutable. It cannot fail: bad input
-// becomes an event or an error reply, a broken invariant panics.
+// Step applies one input and returns the effects in order. The next Step reuses the slice, but never modifies the
+// actions in it. Step cannot fail: bad input becomes an event or an error reply, and a broken invariant panics.
 func (c *Core) Step(now Stamp, in Input) []Effect {
-	// Silences and due times are differences of times: none may be negative.
+	// Time must not run backwards, or the durations derived from it would be negative.
 	if now.Mono < c.now.Mono {
 		now.Mono = c.now.Mono
 	}
 	from := c.now
 	c.now = now
-	// Before the input: what it brings may be old, by a sleep or a stall of our own.
+	// Detect a suspended host or a stalled process first, because either makes the input older than it appears.
 	c.checkWallClock(from, in)
 	c.checkStall()
 	switch in := in.(type) {
@@ -225,7 +221,7 @@ func (c *Core) Step(now Stamp, in Input) []Effect {
 	case SecretReloaded:
 		c.secretReloaded(in)
 	}
-	// Before the nodes act, or a candidate might ask for votes in the step that makes the disk sick.
+	// Check the disk before the nodes act, or a candidate could request votes in the step that finds a write stalled.
 	c.checkDisk()
 	c.runDueNodes()
 	if invariant.Enabled {
@@ -234,17 +230,16 @@ func (c *Core) Step(now Stamp, in Input) []Effect {
 	return c.finish()
 }
 
-// NextDeadline is the Mono time by which Tick is due, at most 100 ms after the
-// last Tick (TILT is defined by late ticks). O(1).
+// NextDeadline returns the Mono time by which Tick is due, at most 100 ms after the last Tick. It takes constant time.
 func (c *Core) NextDeadline() time.Duration {
 	return min(c.lastTick+tickEvery, c.deadlines.Next(), c.diskDue())
 }
 
-// Connections is how many connections there should be to all instances and
-// peers. O(1).
+// Connections returns how many connections all instances and peers need, open or not. It takes constant time.
 func (c *Core) Connections() int { return c.linked }
 
-// emit appends an effect that waits for all that is dirty so far.
+// emit appends an effect that waits until all required changes so far are on disk, so that it cannot reveal state that
+// a crash would undo.
 //
 // Rule: S2.8, E-40.
 func (c *Core) emit(a Action) {
@@ -258,15 +253,15 @@ func (c *Core) emit(a Action) {
 	c.put(Effect{After: after, Action: a})
 }
 
-// emitNow appends an effect that reveals nothing that must be durable first:
-// PING, INFO, SUBSCRIBE, dials and asks.
+// emitNow appends an effect that does not wait for the disk. It must reveal nothing that has to be durable first.
+// Examples are dials, PING, INFO, SUBSCRIBE and queries to peers.
 func (c *Core) emitNow(a Action) {
 	if !c.dying {
 		c.put(Effect{Action: a})
 	}
 }
 
-// put appends to the effects of this step.
+// put appends an effect. It reserves the first slot, so that finish can prepend Persist without copying.
 func (c *Core) put(e Effect) {
 	if len(c.out) == 0 {
 		c.out = append(c.out, Effect{})
@@ -274,10 +269,10 @@ func (c *Core) put(e Effect) {
 	c.out = append(c.out, e)
 }
 
-// outKept is how many effects of a large step are not given back at once.
+// outKept is the most effects after which the buffer is still reused, so that one large step does not pin memory.
 const outKept = 1024
 
-// finish closes a step: Persist goes first.
+// finish ends a step and returns its effects. Persist comes first, so that the write starts as early as possible.
 func (c *Core) finish() []Effect {
 	if c.dirty && len(c.out) == 0 {
 		c.out = append(c.out, Effect{})

@@ -8,24 +8,24 @@ import (
 	"gosentinel/sentinel/internal/deadlines"
 )
 
-// never lies before every moment, farAway after every moment.
+// never is earlier than every time, and farAway is later. A timestamp is never until its event first happens, and a
+// deadline is farAway while nothing is due.
 const (
 	never   = quorum.DistantPast
 	farAway = quorum.DistantFuture
 )
 
-// longest is the most that a time from a setting counts for, 417 days: who sets
-// more means "never", and the sums and multiples that are made of it, ten times
-// down-after being the largest, stay before farAway.
+// longest caps configured durations at 417 days, which in practice means "never". The cap keeps their sums and
+// multiples, of which ten times down-after is the largest, below farAway.
 //
 // Rule: C-55, B-311, B-711.
 const longest time.Duration = 1 << 55
 
-// span is a time from a setting as it is counted with.
+// span caps a configured duration, so that arithmetic on it cannot overflow.
 func span(set time.Duration) time.Duration { return min(set, longest) }
 
-// nextOf is the earliest of ts that is still to come, farAway if none is: what
-// has passed without effect waits for something else, and must wake nobody.
+// nextOf returns the earliest of ts that is in the future, or farAway. A time that has passed without effect belongs to
+// work that waits for something else, and returning it would cause a busy loop.
 func (c *Core) nextOf(ts ...time.Duration) time.Duration {
 	next := farAway
 	for _, t := range ts {
@@ -36,22 +36,22 @@ func (c *Core) nextOf(ts ...time.Duration) time.Duration {
 	return next
 }
 
-// node is anything that acts when its time has come. Its next deadline is
-// derived from its state each time it was touched.
+// node is an object with timed work, such as a link or an instance. Nodes set no timers: the scheduler derives the next
+// deadline from a node's state after each act. Code that changes this state must therefore call touch.
 type node interface {
-	// act does all that is due now.
+	// act performs all work that is due now.
 	act(c *Core)
-	// due is when act is needed next, if nothing happens before.
+	// due returns when act is next needed, unless the node is touched earlier.
 	due(c *Core) time.Duration
-	// entry is where the node stands in the deadline heap.
+	// entry returns the node's scheduling state.
 	entry() *place
 }
 
-// place is where a node stands in the heap.
+// place is the scheduling state that every node embeds.
 type place struct {
-	position deadlines.Position
-	queued   bool
-	gone     bool // dropped: never acts again
+	position deadlines.Position // in the deadline heap
+	queued   bool               // in scheduler.work, and has not acted yet
+	gone     bool               // dropped: never acts again
 }
 
 func (p *place) entry() *place { return p }
@@ -59,13 +59,13 @@ func (p *place) entry() *place { return p }
 // scheduler decides which nodes act in a step.
 type scheduler struct {
 	deadlines deadlines.Heap[node]
-	work      []node
-	stale     node   // has acted in vain, see Check; nil = none
-	acting    bool   // nodes are acting now
-	visits    uint64 // nodes that acted, for tests of how cost grows
+	work      []node // the nodes that act in this step, in order
+	stale     node   // a node that was still due after acting, which Check reports; normally nil
+	acting    bool   // runDueNodes is running
+	visits    uint64 // counts the calls of act, for scaling tests
 }
 
-// touch puts n on the list of nodes that act in this step.
+// touch makes n act at the end of this step, which also recomputes its deadline.
 func (c *Core) touch(n node) {
 	p := n.entry()
 	if !p.queued && !p.gone {
@@ -74,24 +74,23 @@ func (c *Core) touch(n node) {
 	}
 }
 
-// staleWait is how soon a node acts again whose deadline has passed although it
-// has just acted. Check finds such a mistake; it must not take a whole core.
+// staleWait delays a node that is still due just after acting. That is a bug, which Check reports in tests. In
+// production the delay keeps it from occupying a whole CPU.
 const staleWait = time.Millisecond
 
-// runDueNodes lets every node act that was touched or whose time has come, until
-// none is left, and files their next deadlines.
+// runDueNodes runs every node that was touched or is due, until none is left, and schedules their next deadlines.
 func (c *Core) runDueNodes() {
-	// Taken out first: a node that is due and was touched acts once.
+	// Queue the due nodes first, so that a node that is both due and touched acts once.
 	for c.deadlines.Next() <= c.now.Mono {
 		c.touch(c.deadlines.Pop())
 	}
 	c.acting = true
-	// The list grows while it is walked: what a node does may concern others.
-	// A queued election comes last, when the previous one has sent its requests and taken its room.
+	// The list grows during the loop, because a node can touch others. A queued election is admitted only when the list
+	// is exhausted, so that the previous election's requests already count toward the limit per peer.
 	for i := 0; i < len(c.work) || c.admitElection(); i++ {
 		invariant.That(i < 1<<24, "S2.10", "the step does not terminate (node %d)", i)
 		n := c.work[i]
-		// Before it acts, so that whoever touches it meanwhile has it act once more.
+		// Clear the flag first, so that a touch during act queues the node again.
 		n.entry().queued = false
 		if n.entry().gone {
 			continue
@@ -102,7 +101,7 @@ func (c *Core) runDueNodes() {
 			due := n.due(c)
 			if due <= c.now.Mono {
 				due = c.now.Mono + staleWait
-				// One that is queued acts again in this step, and may still become right.
+				// A queued node acts again in this step, which may still advance its deadline.
 				if !n.entry().queued {
 					c.stale = n
 				}
@@ -118,7 +117,7 @@ func (c *Core) runDueNodes() {
 	}
 }
 
-// drop takes a node out for good.
+// drop removes a node from the scheduler permanently.
 func (c *Core) drop(n node) {
 	n.entry().gone = true
 	c.deadlines.Remove(&n.entry().position)

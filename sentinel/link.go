@@ -16,96 +16,96 @@ type connState uint8
 
 const (
 	connClosed  connState = iota
-	connOpening           // commands wait in its queue
+	connOpening           // commands can be sent, and are queued until it is established
 	connUp
 )
 
 func (s connState) String() string { return [...]string{"closed", "opening", "up"}[s] }
 
-// maxPending is how many commands of one sharer may be unanswered on a link
-// before periodic ones stop (behaviour.md, section 2).
+// maxPending is how many commands per user may await a reply on a link before periodic commands stop. It bounds the
+// backlog of an unresponsive instance (behaviour.md, section 2).
 const maxPending = 100
 
-// conn is one connection to an instance.
+// conn is one of a link's connections. The struct is reused for each reconnect.
 type conn struct {
 	id       LinkID // 0 = closed
 	link     *link
 	pubsub   bool
 	state    connState
-	triedAt  time.Duration // last attempt to open it; never
-	heardAt  time.Duration // last message on a Pub/Sub connection
-	local    string        // our own IP on it
-	answered bool          // something came on it
+	triedAt  time.Duration // the last connection attempt; initially never
+	heardAt  time.Duration // the last message on a Pub/Sub connection, or when it was opened
+	local    string        // this Sentinel's IP on it
+	answered bool          // it has received a reply
 	cutOff   connerr.EarlyEnds
-	sent     uint64
+	sent     uint64 // numbers the tags
 	pending  pendings
-	ping     *Send // that of this connection, once it was needed
+	ping     *Send // cached by pingSend
 
-	ip            string        // that was dialled
+	ip            string        // the IP that was dialled
 	upAt          time.Duration // when it was established
 	nameConfirmed bool          // a lookup started since then has returned ip
 	authError     string        // the error reply to its last AUTH
 	alternative   bool          // ip is not the instance's own, and is still being dialled (B-1128)
 }
 
-// link is the way to an instance: a command connection, for masters and
-// replicas a Pub/Sub connection, and the ping clocks. Peers with one run id
-// share a link. It is a node: it reconnects and pings. Only the files of links
-// write its fields, and those of conn: whoever changes what its deadline is
-// derived from touches it there, and nobody else has to remember that.
+// link holds the connections to an instance, and the ping clocks that measure its silence. It has a command connection
+// and, for most servers, a Pub/Sub connection for hellos. Peers with the same run ID share one link across masters.
+//
+// A link is a node that reconnects and pings. Only the link*.go files write the fields of link and conn. They touch the
+// link whenever its deadline may change, so their callers need not.
 //
 // Rule: behaviour.md 1.3, B-121.
 type link struct {
 	place
-	users []*instance
+	users []*instance // several only for a peer; users[0] provides the address and the kind
 	cmd   conn
 	pub   conn
 	dual  bool // has a Pub/Sub connection
 
-	waits        bool // a PING is unanswered …
-	pendingSince time.Duration
-	pendingStall time.Duration // Core.stalled then
-	lastPing     time.Duration
-	lastOK       time.Duration
-	okStall      time.Duration // Core.stalled then
-	lastReply    time.Duration
-	wellAt       time.Duration // the last acceptable reply, whatever has begun anew since; 0 = there was none
-	rtt          time.Duration // smoothed; 0 = not known
-	early        time.Duration // by how much the next PING comes before its period
-	pingError    string        // describes the last reply to PING, if an operator must correct its cause
-	unwell       bool          // the last reply to PING was not PONG …
-	denied       bool          // … but NOAUTH
-	unseen       bool          // the last attempt to connect failed for what we lack
-	refusedAt    time.Duration // the last connect was refused then; never = it was not
-	watchGap     time.Duration // the least time between dials that watch for a master's return (G-43)
-	refusals     int           // connects in a row that were, up to refusalsMin …
-	refusedSince time.Duration // … since then
-	renewedAt    time.Duration // when it was last opened anew for an order; never
-	movedAt      time.Duration // when its host name last left a connected IP; never
-	formerMaster string        // run id of the master that its host name has moved away from
-	complaints   problems.Set  // what is wrong with the instance
-	failure      connerr.Failure
-	errorReplyAt time.Duration // the latest error reply that kept it from counting as up; 0 = none
+	waits        bool            // a PING has had no valid reply yet
+	pendingSince time.Duration   // when the oldest such PING was sent
+	pendingStall time.Duration   // Core.stalled at pendingSince
+	lastPing     time.Duration   // never makes a PING due immediately
+	lastOK       time.Duration   // the last valid PING reply, or restartClocks
+	okStall      time.Duration   // Core.stalled at lastOK
+	lastReply    time.Duration   // the last PING reply of any kind, or restartClocks
+	wellAt       time.Duration   // like lastOK, but restartClocks leaves it; 0 = no valid reply yet
+	rtt          time.Duration   // smoothed; 0 = not known
+	early        time.Duration   // how much earlier than its period the next PING is sent
+	pingError    string          // describes the last reply to PING, if an operator must correct its cause
+	unwell       bool            // the last PING reply was not PONG
+	denied       bool            // the last PING reply was NOAUTH
+	unseen       bool            // a local error prevented the last connection attempt
+	refusedAt    time.Duration   // the last refused attempt; never once an attempt has succeeded
+	watchGap     time.Duration   // the least time between dials that watch for a master's return (G-43)
+	refusals     int             // consecutive refused attempts, capped at refusalsMin
+	refusedSince time.Duration   // the first of those attempts
+	renewedAt    time.Duration   // the last immediate reconnect by renewCommands; initially never
+	movedAt      time.Duration   // when its host name last left a connected IP; initially never
+	formerMaster string          // run ID of the master that its host name has moved away from
+	complaints   problems.Set    // current problems of the instance; limits how often they are logged
+	failure      connerr.Failure // why the instance does not count as up, for status reports
+	errorReplyAt time.Duration   // the latest error reply that kept it from counting as up; 0 = none
 
-	interruptedAt time.Duration // when the server last closed a connection on which it was responding; never
+	interruptedAt time.Duration // when the server last closed a responsive connection; initially never
 
-	search names.Search
+	search names.Search // progress through the IPs of its host name
 
-	reach         reach.Watch
-	acksCheckedOn LinkID // the last command connection that has had a CheckAcks
+	reach         reach.Watch // evidence for unreachable-after
+	acksCheckedOn LinkID      // the last command connection that has had a CheckAcks
 
 	pause          pauseCheck
 	hellosResumeAt time.Duration // no hello is sent before, because the server was paused (B-412)
-	pausedSince    time.Duration // when the first of the PUBLISH commands was blocked, since one last had a reply; 0 = none was
+	pausedSince    time.Duration // when PUBLISH was first blocked since its last reply; 0 = not blocked
 	shutdown       shutdownWait
 
-	after time.Duration // downAfter as last computed; 0 = a sharer or its option has changed
-	downs int           // sharers that are SDOWN
+	after time.Duration // caches downAfter; 0 = must be recomputed
+	downs int           // how many users are SDOWN
 
-	peerProcess // behind a link to a peer
+	peerProcess // used only on a link to a peer
 }
 
-// newLink makes the link of i, which is i's alone until others join.
+// newLink creates a link with i as its only user. dual adds a Pub/Sub connection.
 func (c *Core) newLink(i *instance, dual bool) *link {
 	l := &link{
 		users: []*instance{i}, dual: dual,
@@ -119,7 +119,7 @@ func (c *Core) newLink(i *instance, dual bool) *link {
 	return l
 }
 
-// connections is how many l needs.
+// connections returns how many connections l needs.
 func (l *link) connections() int {
 	if l.dual {
 		return 2
@@ -127,8 +127,8 @@ func (l *link) connections() int {
 	return 1
 }
 
-// joinPeerLink gives p the link that its run id has under other masters, or a
-// new one.
+// joinPeerLink attaches p to the link of its run ID, and creates that link if necessary. Sharing means that two
+// Sentinels need one connection and one PING stream, however many masters they monitor.
 //
 // Rule: B-121.
 func (c *Core) joinPeerLink(p *peer) {
@@ -144,7 +144,7 @@ func (c *Core) joinPeerLink(p *peer) {
 	p.link = l
 }
 
-// leaveLink takes i off its link, and closes the link after the last sharer.
+// leaveLink removes i from its link, and closes the link if i was its last user.
 //
 // Rule: B-122.
 func (c *Core) leaveLink(i *instance) {
@@ -158,7 +158,7 @@ func (c *Core) leaveLink(i *instance) {
 	}
 	k := slices.Index(l.users, i)
 	invariant.That(k >= 0, "B-122", "%s leaves a link that it does not use", i.name)
-	// A new list: whoever is going through the old one must not miss anybody.
+	// Copy the slice, because a caller may be iterating over the old one and must not skip a user.
 	l.users = append(l.users[:k:k], l.users[k+1:]...)
 	if len(l.users) > 0 {
 		return
@@ -169,10 +169,9 @@ func (c *Core) leaveLink(i *instance) {
 	}
 }
 
-// adopt gives i a link that was another's. Its clocks begin anew, with a PING
-// at once.
+// adopt transfers l to i during a master switch. The connections stay open, so that the server is monitored without a
+// gap. The ping clocks restart, which sends a PING immediately.
 func (c *Core) adopt(i *instance, l *link) {
-	// The connections live on, so that the new master is watched without a gap.
 	l.users = []*instance{i}
 	l.after, l.downs, l.formerMaster = 0, 0, ""
 	i.link = l
@@ -182,12 +181,12 @@ func (c *Core) adopt(i *instance, l *link) {
 	}
 	c.resolveAgain(i)
 	c.restartClocks(l)
-	// Else it would be dialled as late as attempts on its former role allow (W-27).
+	// Attempts made for the previous user must not delay the connection to a new master (W-27).
 	c.allowDialNow(&l.cmd)
 	c.allowDialNow(&l.pub)
 }
 
-// discard closes a link that nobody uses any more.
+// discard closes and unschedules a link that has no more users. It may be called twice.
 func (c *Core) discard(l *link) {
 	c.closeLink(l)
 	if !l.gone {
@@ -197,7 +196,8 @@ func (c *Core) discard(l *link) {
 	c.drop(l)
 }
 
-// setPubSub has a link have a Pub/Sub connection, or none.
+// setPubSub adds or removes the Pub/Sub connection of l. In a cluster, a PUBLISH reaches every node, so only a few
+// nodes need one.
 //
 // Rule: CL-8.
 func (c *Core) setPubSub(l *link, on bool) {
@@ -212,14 +212,16 @@ func (c *Core) setPubSub(l *link, on bool) {
 	}
 	c.touch(l)
 	for _, i := range l.users {
-		c.touch(i) // what goes out with what depends on it
+		c.touch(i) // only a link with Pub/Sub batches INFO and hellos with PING
 	}
 }
 
+// disconnected reports whether l lacks a connection that it needs. One that is still opening counts as present.
 func (l *link) disconnected() bool {
 	return l.cmd.state == connClosed || l.dual && l.pub.state == connClosed
 }
 
+// act does the link's timed work. It closes connections before it opens any, so that one step can replace them.
 func (l *link) act(c *Core) {
 	if l.users[0].kind == kindPeer {
 		if c.removeDuplicates(l); l.gone {
@@ -245,11 +247,11 @@ func (l *link) due(c *Core) time.Duration {
 // linkTable indexes the open connections and the shared links.
 type linkTable struct {
 	conns      map[LinkID]*conn
-	peerLink   map[string]*link // the link to a peer by run id (B-121)
-	lastLink   LinkID
-	linked     int              // connections that there should be
-	unseenTold time.Duration    // when it was last said that one cannot be tried; never
-	hostProbes map[LinkID]*link // each with the link whose host it tests
+	peerLink   map[string]*link // by the peer's run ID (B-121)
+	lastLink   LinkID           // the last ID that was allocated
+	linked     int              // how many connections all links need, open or not
+	unseenTold time.Duration    // when a local dial error was last logged; initially never
+	hostProbes map[LinkID]*link // probe connections, each with the link whose host it tests
 }
 
 func newLinkTable() linkTable {

@@ -109,7 +109,8 @@ func (c *Core) tryNextAddress(l *link, localError bool) {
 	}
 }
 
-// endSearch handles an established command connection, and reports whether it is kept.
+// endSearch handles an established command connection, and moves the instance to its IP if that is an alternative. It
+// reports false if it has closed the connection instead, to try the instance's own IP once more.
 func (c *Core) endSearch(cn *conn) bool {
 	l := cn.link
 	i, s := l.users[0], &l.search

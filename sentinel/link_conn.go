@@ -10,8 +10,7 @@ import (
 	"gosentinel/sentinel/internal/problems"
 )
 
-// dialDue is when cn is to be opened, if it is missing: a while after the last
-// attempt. Port 0 means "do not connect".
+// dialDue returns when cn must be dialled, or farAway if it is open or not needed. Port 0 means "do not connect".
 //
 // Rule: B-111, C-59.
 func (c *Core) dialDue(cn *conn) time.Duration {
@@ -27,25 +26,23 @@ func (c *Core) dialDue(cn *conn) time.Duration {
 	return cn.triedAt + c.redialGap(cn)
 }
 
-// reopen opens a connection when that is due; a name without an IP waits for its
-// lookup.
+// reopen dials cn if that is due. It never waits for DNS: an instance without an IP is skipped until its lookup
+// returns.
 //
 // Rule: B-111, B-119, R-10, W-25.
 func (c *Core) reopen(l *link, cn *conn) {
 	if c.now.Mono < c.dialDue(cn) {
 		return
 	}
-	// A name may lead elsewhere by now: what is known of it holds for this attempt, what
-	// is looked up behind it for the next.
+	// The host name may have moved. This attempt uses the cached IP, and the lookup serves the next attempt.
 	c.refreshName(l)
 	cn.triedAt = c.now.Mono
-	// What could not be tried for want of descriptors can be now.
+	// A local error, such as a lack of descriptors, may have ended.
 	if !cn.pubsub {
 		c.lookAgain(l)
 	}
 	addr := l.users[0].addr
-	// Behind triedAt, so that a name that does not resolve is asked for each ping period and not in
-	// each step.
+	// triedAt is already set, so a name that does not resolve is retried once per ping period, not in every step.
 	if addr.IP == "" {
 		return
 	}
@@ -55,10 +52,11 @@ func (c *Core) reopen(l *link, cn *conn) {
 	c.conns[cn.id] = cn
 	addr, timeout := c.prepareDial(cn, pacing.ConnectTimeout(l.downAfter()))
 	cn.local, cn.ip, cn.nameConfirmed, cn.authError = "", addr.IP, false, ""
-	// The kernel would deliver a TAKEOVER when a cut ends, long after we gave it up, and old data would win (CL-35).
+	// Connections to cluster nodes are abortive. Otherwise the kernel could deliver an abandoned TAKEOVER after a
+	// network partition ends, and a replica with old data would become the master (CL-35).
 	ofShard := l.users[0].kind != kindPeer && l.users[0].of.shard != nil
 	c.emitNow(Dial{Link: cn.id, Addr: addr.WithAlias(""), Timeout: timeout, PubSub: cn.pubsub, Abortive: ofShard})
-	// Not first when it is up: the commands wait in its queue, which saves a round trip (B-110).
+	// Queue the first commands without waiting for LinkUp, which saves a round trip (B-110).
 	c.greet(l, cn)
 	for _, i := range l.users {
 		if i.kind != kindPeer && !cn.pubsub {
@@ -68,14 +66,14 @@ func (c *Core) reopen(l *link, cn *conn) {
 	}
 }
 
-// greet sends the commands that open a connection.
+// greet sends the first commands of a connection: AUTH, CLIENT SETNAME, and then SUBSCRIBE or PING.
 //
 // Rule: B-113, B-124 (peers have no renames: W-31).
 func (c *Core) greet(l *link, cn *conn) {
 	if auth := c.credentials(l.users[0]); auth != nil {
 		c.sendAuth(l, cn, auth)
 	} else {
-		// A complaint about a password that is no longer configured would stand for ever.
+		// Without a password, no successful AUTH would ever end an earlier AUTH problem.
 		c.appease(l, problems.Command, "AUTH", "is no longer sent AUTH")
 	}
 	suffix := "-cmd"
@@ -84,8 +82,8 @@ func (c *Core) greet(l *link, cn *conn) {
 	}
 	c.sendNow(cn, pending{is: sendName}, []string{l.word("CLIENT"), "SETNAME", c.clientName(suffix)})
 	if cn.pubsub {
-		// Its confirmation comes as a Hello, not as an Answer: counted among the
-		// pending commands it would stand there for ever (K-2.1).
+		// SUBSCRIBE has no tag. Its confirmation arrives as a Hello, not an Answer, so it would stay pending forever
+		// (K-2.1).
 		c.emitNow(&Send{Link: cn.id, Cmds: [][]string{{l.word("SUBSCRIBE"), helloChannel}}})
 		return
 	}
@@ -96,7 +94,7 @@ func (c *Core) greet(l *link, cn *conn) {
 // clientName is the name that this Sentinel gives a connection.
 func (c *Core) clientName(suffix string) string { return "sentinel-" + c.myID[:8] + suffix }
 
-// word is how the instance behind l knows a command.
+// word returns the name of a command on the instance behind l. rename-command applies to servers, not to peers.
 func (l *link) word(command string) string {
 	if i := l.users[0]; i.kind != kindPeer {
 		return i.of.rename(command)
@@ -104,7 +102,7 @@ func (l *link) word(command string) string {
 	return command
 }
 
-// credentials are the arguments of AUTH for i, nil for none.
+// credentials returns the arguments of AUTH for i, or nil if no AUTH is sent.
 //
 // Rule: C-62, B-113.
 func (c *Core) credentials(i *instance) []string {
@@ -130,7 +128,7 @@ func (c *Core) credentials(i *instance) []string {
 	return []string{password}
 }
 
-// linkUp marks a connection as established.
+// linkUp handles an established connection. It ignores one that has been closed since, or belongs to no link.
 func (c *Core) linkUp(in LinkUp) {
 	if c.hostProbes[in.Link] != nil {
 		c.hostProbeAccepted(in.Link)
@@ -144,7 +142,7 @@ func (c *Core) linkUp(in LinkUp) {
 	cn.state, cn.local, cn.upAt = connUp, in.Local, c.now.Mono
 	c.noteOwnIP(in.Local)
 	if cn.pubsub {
-		// B-117 counts from here, or a slow connect would be held against it.
+		// The idle timeout starts now, so that a slow connect does not make the connection stale (B-117).
 		cn.heardAt = c.now.Mono
 		c.touch(l)
 		return
@@ -157,27 +155,26 @@ func (c *Core) linkUp(in LinkUp) {
 	l.failure.RecordConnected()
 	c.resolveAgain(l.users[0]) // another server may have taken over the IP that was dialled
 	c.staggerTurns(l)
-	c.touch(l) // from now on it can be stale, and its turn is another
+	c.touch(l) // the connection can now become stale, and the next PING has moved
 	if l.users[0].kind == kindPeer {
-		// First of all: answers come in order, so all that follows is known to be the peer's or not
-		// (E-6).
+		// Request the run ID first. Replies arrive in order, so the sender of every later reply is known (E-6).
 		c.askIdentity(l)
 		c.sendNow(cn, pending{is: sendKindQuestion, inst: l.users[0]}, []string{"INFO", "server"})
 	}
 	for _, i := range l.users {
-		i.requestHello() // E-3
+		i.requestHello() // announce the configuration without waiting for the publish period (E-3)
 		if i.kind == kindPeer {
-			// What it was asked before was lost with the connection.
+			// Earlier queries were lost with the previous connection.
 			i.peer.peerOpinion.restartQueries()
 		}
 		c.touch(i)
-		// It is the master that asks its peers.
+		// The master's node sends the queries to its peers.
 		c.touch(&i.of.node)
 	}
 }
 
-// linkDown marks a connection as gone: its unanswered commands are dropped, a
-// pending PING stays pending.
+// linkDown handles the end of a connection or a failed attempt. Pending commands are dropped, but the ping clocks keep
+// running, so that reconnecting does not postpone SDOWN.
 //
 // Rule: B-110, B-118.
 func (c *Core) linkDown(in LinkDown) {
@@ -200,7 +197,7 @@ func (c *Core) linkDown(in LinkDown) {
 	if cn.alternative {
 		in.Ours = in.Ours && l.search.LocalError
 	} else {
-		// Before it is forgotten, and with it whether it had been up and had answered.
+		// Both need the connection's state, which forget resets.
 		c.hearEnd(cn, in)
 		c.recordConnectionEnd(cn, in)
 	}
@@ -209,10 +206,11 @@ func (c *Core) linkDown(in LinkDown) {
 	if !cn.pubsub && !cn.alternative {
 		c.countRefusal(l, in.Refused)
 	}
-	// Our own lack of descriptors or memory is no sign that the instance is down.
+	// A local lack of descriptors or memory is no sign that the instance is down.
 	if in.Ours {
 		c.recordLocalDialError(l, cn, in.Reason)
 	}
+	// Only an attempt that fails immediately causes an event.
 	if cn.triedAt == c.now.Mono && in.Reason != "" {
 		c.linkTrouble(l, cn, in.Reason)
 	}
@@ -222,12 +220,12 @@ func (c *Core) linkDown(in LinkDown) {
 	c.touch(l)
 	for _, i := range l.users {
 		c.touch(i)
-		// Ranks, locks and the count of votes depend on who is connected (E-11, E-12, E-33).
+		// Election ranks, vote locks and the vote count depend on which peers are connected (E-11, E-12, E-33).
 		c.touch(&i.of.node)
 	}
 }
 
-// helloFromLink takes what came on a Pub/Sub connection.
+// helloFromLink handles input on a Pub/Sub connection: a hello, or the reply to SUBSCRIBE.
 //
 // Rule: B-115, B-117.
 func (c *Core) helloFromLink(in Hello) {
@@ -242,7 +240,7 @@ func (c *Core) helloFromLink(in Hello) {
 	}
 	if in.Failed {
 		c.hearSubscription(cn, &in)
-		// So that it is shown as disconnected for as long as it refuses, as in the original (B-115).
+		// As in Redis Sentinel, the instance appears disconnected for as long as it rejects SUBSCRIBE (B-115).
 		c.closeConn(cn)
 		return
 	}
@@ -254,7 +252,7 @@ func (c *Core) helloFromLink(in Hello) {
 	}
 }
 
-// linkTrouble logs a connection that could not even be tried.
+// linkTrouble emits the event for a connection attempt that failed immediately.
 //
 // Rule: behaviour.md 9.2, -cmd-link-reconnection.
 func (c *Core) linkTrouble(l *link, cn *conn, reason string) {
@@ -265,20 +263,20 @@ func (c *Core) linkTrouble(l *link, cn *conn, reason string) {
 	c.event(t, l.users[0], " #"+reason)
 }
 
-// closeLink closes both connections; they are opened anew when B-111 allows.
+// closeLink closes both connections. They are redialled after the usual interval (B-111).
 func (c *Core) closeLink(l *link) {
 	c.closeConn(&l.cmd)
 	c.closeConn(&l.pub)
 }
 
-// renewLink closes both connections and opens them anew at once.
+// renewLink closes both connections and has them redialled in this step.
 func (c *Core) renewLink(l *link) {
 	c.closeLink(l)
 	c.allowDialNow(&l.cmd)
 	c.allowDialNow(&l.pub)
 }
 
-// allowDialNow lets a connection be opened now, however lately that was tried.
+// allowDialNow makes a dial due now, however recent the last attempt is, by backdating that attempt.
 func (c *Core) allowDialNow(cn *conn) {
 	cn.triedAt = min(cn.triedAt, c.now.Mono-c.params.PingPeriod)
 	c.touch(cn.link)
@@ -288,9 +286,10 @@ func (c *Core) closeConn(cn *conn) {
 	if cn.state == connClosed {
 		return
 	}
-	// A hangup usually waits for the write, behind what was sent before it.
+	// A hangup normally waits for the disk, so that it follows the commands that wait too. During a stalled write it
+	// must not, or every reconnect would leak a socket until the write returns.
 	if c.disk.Blocking {
-		c.emitNow(Hangup{Link: cn.id}) // else each renewed link would keep its old socket until the write returns
+		c.emitNow(Hangup{Link: cn.id})
 	} else {
 		c.emit(Hangup{Link: cn.id})
 	}
@@ -298,13 +297,12 @@ func (c *Core) closeConn(cn *conn) {
 	c.touch(cn.link)
 }
 
-// renewSilentLink opens the connections of an instance that has just been
-// found silent anew, once, however young they are: after a partition TCP may
-// take seconds to try an old connection again, a new one is tried each second.
-// The first of them at once: a process that was only stopped answers on it the
-// moment it goes on, which may be before it is failed over.
+// renewSilentLink reconnects to an instance that has just timed out, without the minimum age that closeStale requires.
+// After a network partition, TCP can take seconds to retransmit on an old connection, whereas a new one is attempted
+// every second. The first attempt is immediate, so that a process that was only suspended can reply as soon as it
+// resumes, possibly before it is failed over.
 //
-// Rule: B-116, but for its 15 s, E-34.
+// Rule: B-116 (except its 15 s), E-34.
 func (c *Core) renewSilentLink(i *instance) {
 	l := i.link
 	if l.cmd.state != connUp || !l.waits {
@@ -318,10 +316,10 @@ func (c *Core) renewSilentLink(i *instance) {
 	c.renewLink(l)
 }
 
-// renewCommands opens the command connection of l anew: at once, however young it
-// is, so that the order is the first thing that is said on the new one; but once
-// in a ping period only, and else when B-111 allows, since somebody may queue
-// whatever he is told.
+// renewCommands replaces the command connection of l, when that is stuck in a transaction or behind a blocked command.
+// It dials before it returns, so that the caller can send on the new connection. An immediate dial is allowed once per
+// ping period, because a server that blocks every connection would otherwise cause a reconnect loop. The connection may
+// therefore still be closed afterwards (B-111).
 func (c *Core) renewCommands(l *link) {
 	c.closeConn(&l.cmd)
 	if c.now.Mono-l.renewedAt >= c.params.PingPeriod {
@@ -331,7 +329,7 @@ func (c *Core) renewCommands(l *link) {
 	c.reopen(l, &l.cmd)
 }
 
-// forget drops the state of a connection that is gone.
+// forget resets a connection that has ended, and notifies the senders of pending commands that no reply will come.
 func (c *Core) forget(cn *conn) {
 	invariant.That(c.conns[cn.id] == cn, "B-110", "closing a connection that is not open")
 	delete(c.conns, cn.id)
@@ -339,7 +337,7 @@ func (c *Core) forget(cn *conn) {
 		if p.is == sendDelivery {
 			c.endDelivery(p.delivery)
 		}
-		// It has another link by now, and begins anew there.
+		// An instance that has moved to another link has restarted its requests there.
 		if p.inst == nil || p.inst.link != cn.link {
 			continue
 		}
@@ -347,10 +345,10 @@ func (c *Core) forget(cn *conn) {
 		case sendInfo:
 			p.inst.infoLost()
 		case sendHello:
-			// Whether it was heard is not known, and a second one harms nobody.
+			// The hello may not have arrived, and a duplicate is harmless.
 			p.inst.helloLost()
 		case sendAsk:
-			// A voter's silence counts from the request that the next connection carries (E-33).
+			// The peer's time to vote restarts with the request on the next connection (E-33).
 			p.inst.peer.peerOpinion.queryLost()
 		}
 	}
@@ -361,11 +359,11 @@ func (c *Core) forget(cn *conn) {
 	cn.id, cn.state, cn.local, cn.ping = 0, connClosed, "", nil
 }
 
-// closeStale closes connections on which nothing moves any more.
+// closeStale closes connections that have received nothing for too long. TCP may not report that they are broken.
 //
 // Rule: B-116, B-117.
 func (c *Core) closeStale(l *link) {
-	// Each for itself: a lost hello channel must not cost the PINGs (W-25).
+	// Close each separately, so that a broken Pub/Sub connection does not interrupt the PINGs (W-25).
 	if l.cmdStaleDue(c) <= c.now.Mono {
 		c.closeConn(&l.cmd)
 	}
@@ -374,13 +372,15 @@ func (c *Core) closeStale(l *link) {
 	}
 }
 
+// cmdStaleDue returns when the command connection is stale: it has reached a minimum age, and a PING has had no reply
+// for half of down-after.
 func (l *link) cmdStaleDue(c *Core) time.Duration {
 	if l.cmd.state != connUp || !l.waits || l.awaitsVerdict() {
 		return farAway
 	}
-	// Half, so that a second connection can be tried before it is found down.
+	// Half of down-after leaves time to try a second connection before SDOWN.
 	half, minAge := l.downAfter()/2, c.params.MinLinkReconnectPeriod
-	if l.denied && c.credentials(l.users[0]) != nil { // we may have become known to it since
+	if l.denied && c.credentials(l.users[0]) != nil { // a new connection repeats AUTH, which may succeed by now
 		half = 0
 		if c.loginFromFile(l.users[0]) { // either side may reload its file at any moment (C-160)
 			minAge = c.params.PingPeriod
@@ -389,6 +389,8 @@ func (l *link) cmdStaleDue(c *Core) time.Duration {
 	return max(l.cmd.triedAt+minAge, l.pendingSince+half, l.lastReply+half) + 1
 }
 
+// pubStaleDue returns when the Pub/Sub connection is stale. This Sentinel's own hellos arrive on it in every publish
+// period, so three periods without a message suggest that it is broken.
 func (l *link) pubStaleDue(c *Core) time.Duration {
 	if !l.dual || l.pub.state != connUp {
 		return farAway
@@ -396,10 +398,9 @@ func (l *link) pubStaleDue(c *Core) time.Duration {
 	return max(l.pub.triedAt+c.params.MinLinkReconnectPeriod, l.pub.heardAt+3*c.params.PublishPeriod) + 1
 }
 
-// recordLocalDialError notes that we could not even try to connect to what is behind l,
-// for want of descriptors, ports or memory of our own. That is no sign of its
-// death: it does not become SDOWN by it, though it stays so if it was. It is
-// said at most once a minute: it concerns all instances alike.
+// recordLocalDialError records that a local lack of descriptors, ports or memory prevented a connection attempt. That
+// says nothing about the instance, so it neither causes nor ends SDOWN. The warning is logged at most once a minute for
+// all links together, because the cause affects them all.
 //
 // Rule: B-310.
 // Departs: ADR 0002.
@@ -412,8 +413,8 @@ func (c *Core) recordLocalDialError(l *link, cn *conn, reason string) {
 	c.warnNow(fmt.Sprintf("Cannot open a connection to %s because of a local error: %s. This does not count as a failure of the instance", l.users[0].describe(c), reason))
 }
 
-// lookAgain lets the silence of what is behind l count again, from now, before
-// another attempt to connect.
+// lookAgain resumes failure detection before the attempt that follows a local dial error. Silence counts from now,
+// because the instance had no chance to reply. An instance that is already SDOWN keeps its clock.
 func (c *Core) lookAgain(l *link) {
 	if !l.unseen {
 		return

@@ -11,9 +11,8 @@ import (
 	"gosentinel/sentinel/event"
 )
 
-// Who cannot be reached for want of our own descriptors, say, is not taken for
-// dead, however long that lasts, and one line a minute says why. Once a connect
-// can be tried again silence counts, from then on.
+// A local error, such as a lack of descriptors, never causes SDOWN, and is logged once a minute. Silence counts from
+// the next attempt that can be made.
 //
 // Rule: B-310.
 func TestWantOfDescriptorsIsNoSignOfDeath(t *testing.T) {
@@ -41,7 +40,7 @@ func TestWantOfDescriptorsIsNoSignOfDeath(t *testing.T) {
 	}
 	require.Equal(t, 1, warnings)
 
-	r.wait(3 * time.Second) // now the connects are sent, and nobody answers
+	r.wait(3 * time.Second) // the attempts are now made, and get no response
 	require.True(t, m.sdown)
 	down := m.sdownSince
 
@@ -51,8 +50,7 @@ func TestWantOfDescriptorsIsNoSignOfDeath(t *testing.T) {
 	require.Equal(t, down, m.sdownSince)
 }
 
-// The connections that there should be are counted as masters, replicas and
-// peers come and go; a peer that is known under two masters has one.
+// The count of needed connections follows the masters, replicas and peers. A peer of two masters needs one.
 //
 // Rule: C-76.
 func TestConnectionsAreCounted(t *testing.T) {

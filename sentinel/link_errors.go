@@ -12,8 +12,7 @@ import (
 	"gosentinel/sentinel/internal/problems"
 )
 
-// complain tells the log that something is wrong with the instance behind l, if
-// it is to be told.
+// complain logs a problem of the instance behind l, unless the same topic and key were logged recently.
 //
 // Rule: W-32.
 func (c *Core) complain(l *link, topic problems.Topic, key, format string, args ...any) {
@@ -22,8 +21,7 @@ func (c *Core) complain(l *link, topic problems.Topic, key, format string, args 
 	}
 }
 
-// appease tells the log that something is right again, if it has heard that it
-// was not.
+// appease ends a problem, and logs that only if the problem itself was logged.
 func (c *Core) appease(l *link, topic problems.Topic, key, text string) {
 	if len(l.complaints) == 0 {
 		return
@@ -42,7 +40,7 @@ func (c *Core) logProblem(l *link, lines ...string) {
 	}
 }
 
-// command is the original name of what was sent, where a refusal is told.
+// command returns the command's name before any rename, or "" if its errors are not logged here.
 func (k sendKind) command() string {
 	switch k {
 	case sendPing:
@@ -61,9 +59,8 @@ func (k sendKind) command() string {
 	return ""
 }
 
-// hearWords looks for errors in a reply on cn, whatever else it means: an
-// instance that answers with errors looks as if it were dead, and nothing else
-// says why it does.
+// hearWords logs an error reply, or the end of earlier problems after a successful reply. It sees every reply on cn. An
+// instance that replies with errors appears to be down, and only this log shows why.
 //
 // Rule: B-931, W-32.
 func (c *Core) hearWords(cn *conn, k sendKind, v *resp.Value) {
@@ -91,7 +88,7 @@ func (c *Core) errorReply(l *link, command, text string) connerr.ErrorReply {
 	return connerr.ErrorReply{Command: command, Raw: text, Printable: c.words(l, text)}
 }
 
-// hearSubscription takes what a SUBSCRIBE came to.
+// hearSubscription is the equivalent of hearWords for the reply to SUBSCRIBE.
 func (c *Core) hearSubscription(cn *conn, in *Hello) {
 	cn.answered, cn.cutOff = true, 0
 	switch {
@@ -114,6 +111,7 @@ func (cn *conn) describeEnd(in LinkDown) connerr.End {
 	}
 }
 
+// topic separates the problems of a link's two connections, so that success on one does not end those of the other.
 func (cn *conn) topic() problems.Topic {
 	if cn.pubsub {
 		return problems.Subscribe
@@ -121,7 +119,8 @@ func (cn *conn) topic() problems.Topic {
 	return problems.Connect
 }
 
-// words returns an error reply of the instance behind l in a form that is safe to log.
+// words returns an error reply of the instance behind l in a form that is safe to log: short, printable and without the
+// password.
 func (c *Core) words(l *link, text string) string {
 	return problems.PrintableError(text, c.credentials(l.users[0]))
 }

@@ -15,7 +15,7 @@ import (
 	"gosentinel/sentinel/internal/problems"
 )
 
-// logged are the log-only warnings among effects.
+// logged returns the log-only warnings among effects.
 func logged(es []Effect) (lines []string) {
 	for _, e := range es {
 		if a, ok := e.Action.(Emit); ok && a.Event.LogOnly && a.Event.Level == event.LevelWarning {
@@ -38,9 +38,8 @@ func (w *wires) lastSend(port int, pubsub bool, word string) Tag {
 	return 0
 }
 
-// An instance that answers a command with an error is told of in the log: once,
-// again a minute later while it lasts, and when it is over. What it says cannot
-// move the cursor, is short, and has no password.
+// An error reply is logged once, again after a minute while it lasts, and when it ends. The logged text is short, and
+// contains no control characters and no password.
 //
 // Rule: W-32, B-930, B-931.
 func TestErrorsOfInstancesAreTold(t *testing.T) {
@@ -77,13 +76,13 @@ func TestErrorsOfInstancesAreTold(t *testing.T) {
 			if tc.port == 26379 {
 				w.pass(900 * time.Millisecond)
 				w.pong(26379)
-				w.pass(200 * time.Millisecond) // the master is down: the peer is asked
+				w.pass(200 * time.Millisecond) // the master is down, so the peer is queried
 			} else {
 				w.up(6379, false)
 			}
-			who := "master mm 10.0.0.1 6379 "
+			subject := "master mm 10.0.0.1 6379 "
 			if tc.port == 26379 {
-				who = "sentinel " + peerID(0) + " 10.0.0.3 26379 @ mm 10.0.0.1 6379 "
+				subject = "sentinel " + peerID(0) + " 10.0.0.3 26379 @ mm 10.0.0.1 6379 "
 			}
 			tag := w.lastSend(tc.port, false, tc.command)
 			cn := w.c.conns[tag.Link()]
@@ -94,15 +93,15 @@ func TestErrorsOfInstancesAreTold(t *testing.T) {
 				w.c.hearWords(cn, sent.is, &v)
 				return logged(w.c.finish())
 			}
-			require.Equal(t, []string{who + tc.want}, say(resp.Err(tc.is)))
+			require.Equal(t, []string{subject + tc.want}, say(resp.Err(tc.is)))
 			w.advance(59 * time.Second)
 			require.Empty(t, say(resp.Err(tc.is)), "not twice in a minute")
 			w.advance(time.Second)
-			require.Equal(t, []string{who + tc.want}, say(resp.Err(tc.is)), "again after one")
-			require.Equal(t, []string{who + tc.over + " (the problem lasted 60 s)"}, say(tc.good))
+			require.Equal(t, []string{subject + tc.want}, say(resp.Err(tc.is)), "again after one")
+			require.Equal(t, []string{subject + tc.over + " (the problem lasted 60 s)"}, say(tc.good))
 			require.Empty(t, say(tc.good))
 			require.Empty(t, say(resp.Err(tc.is)), "still not twice in a minute")
-			require.Empty(t, say(tc.good), "of what was not told the end is not told")
+			require.Empty(t, say(tc.good), "the end of an unlogged problem is not logged")
 		})
 	}
 }
@@ -112,17 +111,16 @@ func TestARefusedSubscriptionIsTold(t *testing.T) {
 	w := newWires(t, watched("mm", "10.0.0.1", 6379, 2))
 	w.pass(tickEvery)
 	w.up(6379, true)
-	who := "master mm 10.0.0.1 6379 "
-	require.Equal(t, []string{who + "replies to SUBSCRIBE with an error: NOPERM x"},
+	subject := "master mm 10.0.0.1 6379 "
+	require.Equal(t, []string{subject + "replies to SUBSCRIBE with an error: NOPERM x"},
 		logged(w.step(Hello{Link: w.to(6379, true), Failed: true, Payload: []byte("NOPERM x")})))
 	w.open = nil
 	w.pass(2 * time.Second)
-	require.Equal(t, []string{who + "no longer replies to SUBSCRIBE with an error (the problem lasted 2 s)"},
+	require.Equal(t, []string{subject + "no longer replies to SUBSCRIBE with an error (the problem lasted 2 s)"},
 		logged(w.step(Hello{Link: w.to(6379, true)})))
 }
 
-// A connection that ends before anything is answered, again and again, and one
-// that TLS prevents; one that is refused or times out is told by +sdown.
+// Repeated ends before the first reply and TLS failures are logged. Refusals and timeouts are left to +sdown.
 //
 // Rule: W-32.
 func TestConnectionsThatEndAreTold(t *testing.T) {
@@ -170,8 +168,10 @@ func TestConnectionsThatEndAreTold(t *testing.T) {
 	}
 }
 
-// Rule: W-32, R-19: a Sentinel whose hellos are dropped is told of by its run
-// id, and when they are taken; one that names another master too.
+// Dropped hellos are logged with the sender's run ID, and so is their later acceptance. Hellos that name another master
+// are logged too.
+//
+// Rule: W-32, R-19.
 func TestHellosThatCannotBeUsedAreTold(t *testing.T) {
 	w := newWires(t, watched("mm", "10.0.0.1", 6379, 2))
 	w.pass(tickEvery)
@@ -194,8 +194,9 @@ func TestHellosThatCannotBeUsedAreTold(t *testing.T) {
 	require.Equal(t, []string{"sentinel " + peerID(0) + " 10.0.0.3 26379 @ mm 10.0.0.1 6379 agrees on the address of mm (the problem lasted 2 s)"}, hear(good))
 }
 
-// Rule: W-32, R-19, S2.7: whatever is sent, sixteen things of one instance are
-// remembered, and told in a minute.
+// Whatever an instance sends, at most sixteen of its problems are remembered and logged per minute.
+//
+// Rule: W-32, R-19, S2.7.
 func TestComplaintsAreBounded(t *testing.T) {
 	r := newRig(t, watched("mm", "10.0.0.1", 6379, 2))
 	m := r.c.byName["mm"]
@@ -214,8 +215,8 @@ func TestComplaintsAreBounded(t *testing.T) {
 	require.Len(t, m.link.complaints, problems.MaxTracked)
 }
 
-// What tells no role is shown as a slave, as in the original; nobody is
-// pointed to it, it is not down for that, and the log says what is there.
+// A server whose INFO has no role is shown as a slave, as in Redis Sentinel. No replica is pointed to it, it does not
+// count as down, and the log reports the problem.
 //
 // Rule: B-520, B-522, B-311, B-931.
 func TestInfoWithoutARoleIsNoMaster(t *testing.T) {

@@ -14,23 +14,23 @@ import (
 // nameUsers is what the core attaches to a cached host name.
 type nameUsers struct {
 	instances   []*instance // in any order
-	candidateOf []*master   // those with a candidate line that wait for the lookup in flight
-	// waiting holds the peers, by master and run ID, that announced the name as a master's before it
-	// had an IP. A peer may have announced something else since.
+	candidateOf []*master   // masters with a candidate line that waits for the lookup in flight
+	// waiting holds the peers, by master and run ID, that announced the name as a master's address before it had an IP.
+	// A peer may have announced another address since.
 	waiting ordered.Map[string, *peer]
 }
 
-// address makes the address of host and port from what is known now. It is
-// refused when the port is out of range, the host cannot be one, or it is not
-// an IP literal while names are not resolved. A name not looked up yet has no
-// IP; its lookup is begun.
+// address builds an address from the cached lookups, so that the core never waits for DNS. It reports false for an
+// invalid port or host, and for a host name while resolve-hostnames is off. For an unresolved name it starts a lookup
+// and returns an address without an IP.
 //
 // Rule: B-1120, R-10, R-3.
 func (c *Core) address(host string, port int) (replication.Addr, bool) {
 	return c.addressBy(host, port, c.ipOrStartLookup)
 }
 
-// addressAsKnown is address for what may not be remembered: no lookup is begun.
+// addressAsKnown is like address, but neither caches the name nor starts a lookup. It is for addresses that are only
+// compared with known ones.
 func (c *Core) addressAsKnown(host string, port int) (replication.Addr, bool) {
 	return c.addressBy(host, port, c.names.IP)
 }
@@ -48,8 +48,7 @@ func (c *Core) addressBy(host string, port int, ip func(host string) string) (re
 	return c.names.Complete(replication.Addr{Host: host, IP: ip(host), Port: port}), true
 }
 
-// ipOrStartLookup is the IP that host last resolved to, "" if none; the mention of a
-// name without an IP begins its lookup.
+// ipOrStartLookup returns the cached IP of host. If there is none, it starts a lookup and returns "".
 func (c *Core) ipOrStartLookup(host string) string {
 	n := c.names.Add(host)
 	if n == nil {
@@ -62,22 +61,22 @@ func (c *Core) ipOrStartLookup(host string) string {
 	return n.IPs[0]
 }
 
-// askAgain begins a lookup unless the last one was begun a moment ago.
+// askAgain starts a lookup, at most once per ping period, so that retries do not flood the name server.
 func (c *Core) askAgain(host string, n *names.Entry[nameUsers]) {
 	if n.IsOlderThan(c.now.Mono, c.params.PingPeriod) {
 		c.resolve(host, n)
 	}
 }
 
+// resolve starts a lookup unless one is in flight.
 func (c *Core) resolve(host string, n *names.Entry[nameUsers]) {
 	if n.StartLookup(c.now.Mono) {
 		c.emitNow(Resolve{Host: host})
 	}
 }
 
-// refreshName looks up again, in the background, the name of an instance that
-// is about to be connected to. What was found out since it was connected last
-// holds now.
+// refreshName prepares a dial. It moves the link to the latest cached IP of its name, unless the command connection is
+// established, and starts a background lookup for the next attempt.
 //
 // Rule: B-1120, R-10.
 func (c *Core) refreshName(l *link) {
@@ -92,7 +91,7 @@ func (c *Core) refreshName(l *link) {
 	c.renewLookup(host)
 }
 
-// renewLookup looks up in the background the name of who is being connected to: it may have moved.
+// renewLookup refreshes a cached name that is being dialled, because it may have moved.
 //
 // Rule: R-10.
 func (c *Core) renewLookup(host string) {
@@ -101,8 +100,7 @@ func (c *Core) renewLookup(host string) {
 	}
 }
 
-// resolved takes the answer to a lookup. A name that does not resolve keeps
-// its last IP. Of several IPs the known one is kept while it is among them.
+// resolved applies the result of a lookup, and resumes the work that waited for it.
 //
 // Rule: R-10, B-1125.
 func (c *Core) resolved(in Resolved) {
@@ -123,7 +121,7 @@ func (c *Core) resolved(in Resolved) {
 	if n == nil {
 		return
 	}
-	// After applyIPs, so that what peers said is compared with the current IP.
+	// This follows applyIPs, so that the addresses that peers announced are compared with the current IP.
 	c.hearAgain(n)
 	if n.TakeRepeat() {
 		c.resolve(in.Host, n)
@@ -139,8 +137,8 @@ func allConnected(n *names.Entry[nameUsers]) bool {
 	return isInUse && !slices.ContainsFunc(n.Users.instances, func(i *instance) bool { return !i.connected() })
 }
 
-// bindName notes by which host name i is known now; an IP is none. It is called
-// whenever the host of an instance has changed.
+// bindName registers i with the cache entry of its host name, so that lookups update i and the entry is not evicted. It
+// must follow every change of an instance's host. An IP literal has no entry.
 func (c *Core) bindName(i *instance) {
 	c.unbindName(i)
 	if isLiteral(i.addr.Host) {
@@ -153,7 +151,8 @@ func (c *Core) bindName(i *instance) {
 	}
 }
 
-// unbindName forgets the host name of an instance that has another, or is gone.
+// unbindName reverses bindName when i changes its host or is removed. The last instance of the entry takes the position
+// of i, so that removal takes constant time.
 func (c *Core) unbindName(i *instance) {
 	n := i.boundName
 	if n == nil {
@@ -187,8 +186,7 @@ func (c *Core) applyIPs(n *names.Entry[nameUsers], ips []string) {
 	}
 }
 
-// renumber gives the instance behind a link its new IP, and lets it be
-// connected to at once.
+// renumber moves the instances behind l to ip, and reconnects immediately.
 func (c *Core) renumber(l *link, ip string) {
 	if l.users[0].addr.IP == ip {
 		return
@@ -211,7 +209,7 @@ func (c *Core) setIP(l *link, ip string) {
 			}
 			c.reindex(i.of, old)
 			c.publishView(i.of)
-			c.touchMaster(i.of) // a replica that follows one of the two IPs is judged differently now
+			c.touchMaster(i.of) // this changes which replicas count as following the master
 		case kindReplica:
 			c.renameReplica(i)
 			i.of.renumbered = true
@@ -219,17 +217,16 @@ func (c *Core) setIP(l *link, ip string) {
 		c.touch(i)
 		i.of.invalidateSaved()
 		if old.IP != "" && c.endpoint(old) != c.endpoint(i.addr) {
-			// What a name resolves to at first is nothing that the file has to
-			// tell: a start with an id writes no file (C-47).
+			// Only a move causes a write. The first IP of a name does not, because a Sentinel that starts with a run ID
+			// must not write its file (C-47).
 			c.change()
 		}
 	}
 }
 
-// mergeReplicas makes one of two replicas of m that turn out to be one: known
-// by its name, and by its IP as the master told it before the name was
-// resolved. The name stays. Two names are never merged, since a name server
-// that errs must not make us forget an instance.
+// mergeReplicas merges two entries that a lookup has shown to be one replica: one known by name, and one by the IP that
+// the master reported before the name was resolved. The result keeps the name. Two names are never merged, because a
+// wrong DNS reply must not make this Sentinel forget an instance.
 //
 // Rule: R-10, B-102, B-101.
 func (c *Core) mergeReplicas(m *master) {
@@ -238,7 +235,7 @@ func (c *Core) mergeReplicas(m *master) {
 	}
 	m.renumbered = false
 	for k := 0; k < len(m.replicas); k++ {
-		keep := m.replicas[k] // by IP
+		keep := m.replicas[k]
 		if !isLiteral(keep.addr.Host) {
 			continue
 		}
@@ -247,12 +244,13 @@ func (c *Core) mergeReplicas(m *master) {
 				continue
 			}
 			duplicate := named
-			// The one that is connected has the clocks and the INFO that a choice will need.
+			// Keep the promoted entry, or else the connected one, which has the ping clocks and INFO that selection
+			// needs.
 			if named.promoted || named.connected() && !keep.connected() {
 				keep, duplicate = named, keep
 			}
 			if duplicate.promoted {
-				break // never while a failover is at it
+				break // the failover in progress refers to it
 			}
 			keep.addr.Host = named.addr.Host
 			c.renameReplica(&keep.instance)
@@ -260,7 +258,7 @@ func (c *Core) mergeReplicas(m *master) {
 			keep.addr = keep.addr.WithAlias(keep.boundName.OtherFamily(keep.addr.IP))
 			keep.noteReached()
 			c.removeReplica(m, duplicate)
-			k = -1 // the list has changed
+			k = -1 // restart, because the list has changed
 			break
 		}
 	}
@@ -278,6 +276,7 @@ type endpointText struct {
 	port int
 }
 
+// text returns a with the host that is announced: its name with announce-hostnames, and otherwise its IP if known.
 func (c *Core) text(a replication.Addr) endpointText {
 	return endpointText{a.Shown(c.announceHostnames), a.Port}
 }

@@ -47,7 +47,7 @@ func (c *Core) shareServerIPs(m *master) {
 	}
 }
 
-// ipOf returns the IP at which p last reported to reach a named server, or "".
+// ipOf returns the IP at which p last reported reaching a named server, or "" if the report is missing or unusable.
 func (p *peer) ipOf(a replication.Addr) string {
 	ips := p.host.status.ServerIPs
 	if len(ips) == 0 {
@@ -76,6 +76,7 @@ func (m *master) peerReachesAt(a replication.Addr, ip string) bool {
 	return ip != "" && slices.ContainsFunc(m.peers, func(p *peer) bool { return p.ipOf(a) == ip })
 }
 
+// peerOnHost returns the peer that announces this host name, or nil.
 func (m *master) peerOnHost(host string) *peer {
 	for _, p := range m.peers {
 		if equalFold(p.addr.Host, host) {
@@ -101,7 +102,7 @@ func (c *Core) knownRoute(i *instance, to replication.Addr) string {
 	return local.ipOf(to)
 }
 
-// mayReach is false for a loopback IP that would lead the server i to its own host instead of this Sentinel's.
+// mayReach reports whether ip may be usable from the server i. A loopback IP is usable only on this Sentinel's host.
 func (i *instance) mayReach(ip string) bool {
 	return ip != "" && (!isLoopback(ip) || isLoopback(i.addr.IP))
 }

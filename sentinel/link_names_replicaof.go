@@ -53,7 +53,8 @@ func (m *master) anyConnectedName(matches func(*names.Entry[nameUsers]) bool) bo
 	return has(&m.instance) || slices.ContainsFunc(m.replicas, func(r *replica) bool { return has(&r.instance) })
 }
 
-// replicaofHost is the host with which i is pointed to a server.
+// replicaofHost returns the host for a SLAVEOF that points i to a server. It prefers an IP if DNS is failing, or if the
+// IP is lasting and known to work from i.
 func (c *Core) replicaofHost(i *instance, to replication.Addr) string {
 	m, shown := i.of, to.Shown(c.announceHostnames)
 	if isLiteral(to.Host) || !m.mayFollowIPs() {
@@ -86,7 +87,8 @@ func (c *Core) switchoverHost(r *replica, listed string) string {
 	return c.replicaofHost(&r.of.instance, r.addr)
 }
 
-// awaitsDNSCheck reports whether a switchover cannot tell yet if DNS fails. That takes at most slowLookup.
+// awaitsDNSCheck reports whether a switchover must wait for a lookup to show whether DNS works. The wait takes at most
+// slowLookup.
 func (c *Core) awaitsDNSCheck(m *master) bool {
 	if !m.mayFollowIPs() || c.dnsFails(m) {
 		return false
@@ -135,8 +137,9 @@ func (c *Core) needsMasterIP(m *master, r *replica) bool {
 	return c.isLocal(&r.instance) && c.hasLastingIP(m, m.addr) && !m.lags(r)
 }
 
-// considerFollowingByIP gives the master's IP to a replica that has its name, as after FAILOVER or from
-// a Sentinel that knew no IP, or that has an IP which it cannot reach. It runs after each INFO reply of r.
+// considerFollowingByIP points r to its master's IP, so that replication survives a DNS outage. That applies if r
+// follows the name, as after FAILOVER or a SLAVEOF from a Sentinel that knew no IP, or an IP that it cannot reach. It
+// runs after each INFO reply of r.
 func (c *Core) considerFollowingByIP(m *master, r *replica) {
 	if m.boundName == nil || !m.mayFollowIPs() {
 		return

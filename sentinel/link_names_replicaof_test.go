@@ -28,7 +28,7 @@ type namedGroup struct {
 	link    string // "up", "down" or "sync"
 	listed  bool
 	oldLink string // the state of a second link that the master lists for the replica, or ""
-	kills   int    // how often the master was told to close its replication links
+	kills   int    // how often the master received a command to close its replication links
 	shared  string // the last report to the peer
 }
 

@@ -31,9 +31,8 @@ func (r *rig) hosts() (hosts []string) {
 	return hosts
 }
 
-// A replica known by its name, which the master tells by its IP before the name
-// is resolved, or before a name server knows that it has moved, is one replica,
-// and keeps its name. Two names are never taken for one replica.
+// The master can report a named replica by its IP before the name is resolved, or before DNS knows that it has moved.
+// That is one replica, and it keeps its name. Two names are never merged.
 //
 // Rule: R-10, B-101, B-102, C-103.
 func TestReplicaKnownByNameAndIP(t *testing.T) {
@@ -43,13 +42,13 @@ func TestReplicaKnownByNameAndIP(t *testing.T) {
 	w.pass(tickEvery)
 	w.up(6379, false)
 	w.reply(6379, "INFO", resp.Str("role:master\r\nslave0:ip=10.0.0.2,port=7000\r\nslave1:ip=10.0.0.3,port=7001\r\n"))
-	require.Len(t, m.replicas, 4, "nobody can know yet")
+	require.Len(t, m.replicas, 4, "the name is not resolved yet")
 	w.put(Resolved{Host: "db2", IPs: []string{"10.0.0.2"}})
 	w.put(Resolved{Host: "db3", IPs: []string{"10.0.0.3"}})
 	require.Equal(t, []string{"db1", "db2", "db3"}, w.hosts())
 	require.Equal(t, "db2:7000", m.replicas[0].name)
 
-	// db3 comes back under another IP, which the master tells first.
+	// db3 returns with another IP, which the master reports first.
 	w.up(7001, false)
 	w.pass(11 * time.Second)
 	w.down(7001, false, true)
@@ -66,8 +65,7 @@ func TestReplicaKnownByNameAndIP(t *testing.T) {
 	require.Equal(t, []string{"db1", "db2", "db3"}, r.hosts(), "a name server that errs")
 }
 
-// A replica that nobody can tell from the master by its address, but by its run
-// id, is not made a replica of itself.
+// A replica that has the master's run ID at another address is not made a replica of itself.
 //
 // Rule: B-524, W-12, R-10.
 func TestNeverReplicaOfItself(t *testing.T) {
@@ -119,7 +117,7 @@ func TestConnectedInstanceKeepsItsIP(t *testing.T) {
 	require.Equal(t, "10.6.6.6", w.dials[w.to(6379, false)].Addr.IP)
 	require.Same(t, m, w.c.findMaster("10.6.6.6", 6379))
 
-	// One that is not connected goes there at once; no name is an IP for good.
+	// A disconnected instance moves immediately. A name is never permanently replaced by its IP.
 	w.put(Resolved{Host: "db1", IPs: []string{"10.0.0.7"}})
 	require.Equal(t, "10.0.0.7", w.dials[w.to(6379, false)].Addr.IP)
 	w.put(Resolved{Host: "db1", Reason: "no such host"})
@@ -140,7 +138,7 @@ func TestReplicaNameFollowsItsAddress(t *testing.T) {
 	require.Equal(t, []string{"db1", "10.0.0.2", "db3"}, r.hosts())
 }
 
-// A host that would break the file or a hello is none, wherever it comes from.
+// A host that would corrupt the file or a hello is rejected, whatever its source.
 //
 // Rule: R-3, W-31, B-422.
 func TestHostsThatCannotBe(t *testing.T) {
@@ -166,8 +164,8 @@ func TestHostsThatCannotBe(t *testing.T) {
 	}
 }
 
-// Our own master has no IP yet, and a peer announces it by an address: nobody
-// can say that this is another one, so there is nothing to dispute.
+// The master has no IP here yet, and a peer announces it by IP. The addresses cannot be compared, so there is no
+// dispute.
 //
 // Rule: E-80, R-10.
 func TestNoDisputeWithoutAnIP(t *testing.T) {
@@ -189,14 +187,14 @@ func TestNoDisputeWithoutAnIP(t *testing.T) {
 	require.NotEqual(t, never, m.disputed)
 }
 
-// Instances that come, move, become masters and go bear the names that they are
-// known by; what a name resolves to concerns those alone.
+// Instances stay bound to their host names as they are added, moved, promoted and removed. A lookup affects only the
+// instances of its name.
 //
 // Rule: R-10, W-34, B-731, K-2.4, K-2.9.
 func TestNamesAreBorne(t *testing.T) {
 	st := named()
 	st.Masters[0].Sentinels = []conf.Peer{{Addr: conf.Endpoint{Host: "s1", Port: 26379}, RunID: peerID(0)}}
-	w := newWires(t, st) // whose every step checks who bears what
+	w := newWires(t, st) // each step checks the name bindings
 	m := w.c.masters[0]
 	bearers := func(host string) int { return len(w.c.names.Entries()[host].Users.instances) }
 	for i, host := range []string{"db1", "db2", "db3", "s1"} {
@@ -251,8 +249,10 @@ func TestStartByHostNamesWritesNothing(t *testing.T) {
 	}
 }
 
-// A peer that answers where it is known does not move to a name before the name is
-// resolved: a name that never is would cost its vote. Rule: B-430, R-10.
+// A peer that replies at its known address does not move to an unresolved name, because a name that never resolves
+// would cost its vote.
+//
+// Rule: B-430, R-10.
 func TestAPeerWaitsForTheNameItMovesTo(t *testing.T) {
 	w := met(t, true)
 	w.c.resolveHostnames = true
@@ -269,8 +269,7 @@ func TestAPeerWaitsForTheNameItMovesTo(t *testing.T) {
 	require.Equal(t, "10.0.0.8", p.addr.IP)
 }
 
-// Of two replicas that a name server takes for one, none leaves a connection behind
-// when that one becomes the master.
+// If DNS gives two replicas the same IP, neither leaks a connection when that server becomes the master.
 //
 // Rule: B-731, R-10.
 func TestTwoNamesOfTheNewMaster(t *testing.T) {

@@ -10,15 +10,14 @@ import (
 	"gosentinel/sentinel/internal/names"
 )
 
-// Clients and replicas resolve an announced host name themselves, so a link must lead to
-// the server that the name resolves to now. A working connection does not show that:
-// another server may have taken over the IP. Names are therefore resolved again after each
-// connect, periodically, and before a promotion. A failed lookup changes nothing.
+// Clients and replicas resolve an announced host name themselves, so a link must connect to the server that the name
+// resolves to now. A working connection does not show that: another server may have taken over the IP. Names are
+// therefore resolved again after each connect, periodically, and before a promotion. A failed lookup changes nothing.
 //
 // Rule: B-1125, B-1126.
 
-// resolveAgain makes sure that a lookup of i's name starts now or, if one is in flight,
-// as soon as that has returned.
+// resolveAgain starts a lookup of i's name. If one is in flight, another follows it, because its result may predate the
+// event that the caller wants to check.
 func (c *Core) resolveAgain(i *instance) {
 	n := i.boundName
 	switch {
@@ -30,9 +29,9 @@ func (c *Core) resolveAgain(i *instance) {
 	}
 }
 
-// watchName resolves the name of a connected instance periodically. It runs with each
-// PING. An unresponsive master speeds it up, so that even a slow name server has answered
-// when down-after ends.
+// watchName resolves the name of a connected instance periodically, to notice a move. It runs with each PING. Lookups
+// are more frequent for a misconfigured replica, and while the master is unresponsive, so that even a slow name server
+// has replied when down-after ends.
 //
 // Rule: B-1125.
 func (c *Core) watchName(l *link) {

@@ -6,23 +6,20 @@ import (
 	"gosentinel/sentinel/internal/pacing"
 )
 
-// Idle traffic costs by the packet, at both ends, and little by the command in
-// it. So what an instance is to be sent within half a ping period of a PING
-// goes out with it: INFO and the hello with the PING that comes before them, or
-// the PING with them. And thousands of instances that were connected to at one
-// time take their turns, each at its own moment of the period, rather than all
-// at once. Periods are upper limits: what is early is right.
+// The cost of idle traffic depends on the number of packets, at both ends, and hardly on the commands in them. A PING
+// is therefore batched with an INFO or hello that is due within half a ping period: the later one is sent early. Links
+// are also spread over the period, so that thousands that connected together are not polled together. Sending early is
+// always safe, because periods are upper limits.
 //
 // Rule: R-22, B-301, B-410, B-501, docs/development/architecture.md, the shell.
 
-// takePhase is the next part of d.
+// takePhase returns an offset below d. Successive calls spread their results evenly.
 func (c *Core) takePhase(d time.Duration) time.Duration {
 	c.phases++
 	return pacing.Phase(d, c.phases)
 }
 
-// staggerTurns lets the next PING, INFO and hellos on a connection just
-// established come before their time, each link by another part of the period.
+// staggerTurns makes the next PING, INFO and hellos of a new connection early, by a different offset for each link.
 func (c *Core) staggerTurns(l *link) {
 	l.early = c.takePhase(l.pingPeriod(c))
 	for _, i := range l.users {
@@ -31,12 +28,11 @@ func (c *Core) staggerTurns(l *link) {
 	}
 }
 
-// slack is how much before its time a command may go out to be in one packet
-// with another.
+// slack returns how early a command may be sent to share a packet with another.
 func (l *link) slack(c *Core) time.Duration { return l.pingPeriod(c) / 2 }
 
-// sendAheadUntil is up to when i may be sent now what is due: later than now when a
-// PING goes out, because it is due soon itself and something else is due now.
+// sendAheadUntil returns the time up to which the INFO and hello of i count as due. That is later than now if they can
+// share a packet with a PING. If one of them is due now and the PING is due soon, it sends that PING early.
 func (c *Core) sendAheadUntil(i *instance) time.Duration {
 	l, now := i.link, c.now.Mono
 	if !l.dual {
@@ -55,19 +51,18 @@ func (c *Core) sendAheadUntil(i *instance) time.Duration {
 	return now
 }
 
-// sendAhead lets the instance behind l, which is sent a PING now, be sent what
-// is due soon.
+// sendAhead follows a PING. It touches the instance if its INFO or hello is due soon, so that they share the packet.
 func (c *Core) sendAhead(l *link) {
 	if i := l.users[0]; l.dual && min(c.infoDue(i), c.helloDue(i)) <= c.now.Mono+l.slack(c) {
 		c.touch(i)
 	}
 }
 
-// crowded is how many connections make a crowd.
+// crowded is the number of connections from which periodic commands are aligned to save wakeups.
 const crowded = 64
 
-// turn is gather for what goes out on l: one of all links, or, if it is about
-// one of many masters to one peer, one of those.
+// turn aligns the due time of a periodic command on l with others. On a shared link those are the commands for the
+// other masters, and otherwise, if there are many links, the commands of the other links.
 func (c *Core) turn(l *link, due, period time.Duration) time.Duration {
 	switch {
 	case len(l.users) > 1:

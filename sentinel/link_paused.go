@@ -19,8 +19,8 @@ import (
 // Rule: B-412.
 
 const (
-	// publishTimeout is when a PUBLISH is overdue. With the grace time after the probe, it leaves more
-	// than half of preparationTime for a new connection.
+	// publishTimeout is when a PUBLISH is overdue. With the grace time after the probe, it leaves more than half of
+	// preparationTime for a new connection.
 	publishTimeout = 150 * time.Millisecond
 	// unprobedTimeout replaces it without a Pub/Sub connection, where the new command connection is the probe.
 	unprobedTimeout = 2 * time.Second
@@ -39,7 +39,8 @@ type pauseCheck struct {
 
 func (k sendKind) blockedByPause() bool { return k == sendHello || k == sendBarrierTest }
 
-// watchesPause includes a cluster's masters, most of which have no Pub/Sub connection (CL-8).
+// watchesPause reports whether l is checked for CLIENT PAUSE. That includes a cluster's masters, although most of them
+// have no Pub/Sub connection (CL-8).
 func (l *link) watchesPause() bool {
 	return l.dual || len(l.users) > 0 && l.users[0].kind == kindMaster
 }
@@ -88,6 +89,8 @@ func (l *link) pauseCheckDue() time.Duration {
 	return l.pause.respondedAt + grace
 }
 
+// checkPause handles an overdue PUBLISH. It first probes on the Pub/Sub connection, and replaces the command connection
+// once only the probe has had a reply. A link without Pub/Sub skips the probe.
 func (c *Core) checkPause(l *link) {
 	if c.now.Mono < l.pauseCheckDue() {
 		return

@@ -8,75 +8,75 @@ import (
 	"gosentinel/quorum"
 )
 
-// pending is a Send that has no answer yet.
+// pending is a Send that awaits its reply.
 type pending struct {
 	tag     Tag
-	inst    *instance // who asked; its link may have changed since
-	at      time.Duration
-	slept   time.Duration // for how long the machine was suspended since
-	epoch   quorum.Epoch  // of the vote asked for
+	inst    *instance     // the instance for which it was sent; may have left the link since
+	at      time.Duration // when it was sent, backdated by slept
+	slept   time.Duration // how long the host has been suspended since
+	epoch   quorum.Epoch  // of a vote request
 	is      sendKind
-	vote    bool   // an ask that requests a vote
-	first   bool   // a vote request sent while no other of its election was awaited
-	foreign bool   // an ask for the address that the peer knows, not ours (E-4)
-	turn    uint32 // of an ask: how many addresses the master had had before (S-4)
-	order   *order // what was told, of an order
+	vote    bool   // a sendAsk that requests a vote
+	first   bool   // a vote request sent while no other of its election was pending
+	foreign bool   // a sendAsk about the peer's address of the master, which differs from the local one (E-4)
+	turn    uint32 // of a sendAsk: the master's switch count, to detect a reply about an earlier address (S-4)
+	order   *order // of a sendOrder
 
 	delivery *delivery // of a command forwarded to a peer
 }
 
+// sendKind selects the handler of a reply.
 type sendKind uint8
 
 const (
-	sendPlain sendKind = iota // nobody looks at the answer
+	sendPlain sendKind = iota // the reply is ignored
 	sendPing
 	sendInfo
 	sendHello
-	sendAsk
+	sendAsk          // SENTINEL IS-MASTER-DOWN-BY-ADDR to a peer
 	sendKindQuestion // INFO server to a peer (E-5)
 	sendListQuestion // SENTINEL SENTINELS to a peer (E-18)
 	sendServerQuery  // SENTINEL REPLICAS to a peer (D-16)
 	sendIdentity     // SENTINEL MYID to a peer (E-6)
-	sendOrder        // a change of role (E-52)
-	sendRest         // what rounds off one that is not in a transaction
+	sendOrder        // a role change (E-52)
+	sendRest         // a follow-up to a role change outside a transaction, such as CLIENT KILL
 	sendAuth
-	sendName        // CLIENT SETNAME
-	sendProbe       // what fails on its arguments where it is permitted (G-12)
-	sendFailover    // FAILOVER to a master (G-17)
-	sendClientList  // CLIENT LIST to a master (G-38)
-	sendNotice      // SENTINEL SYNC NOTICE to a peer (SY-9)
-	sendDurability  // CONFIG GET to a restarted master (SY-10)
-	sendPersistence // CONFIG GET save (D-8)
-	sendKillTest    // the tests of SY-18
-	sendFlushTest
-	sendResync // SY-15
-	sendRelink // B-736
-	sendBarrierTest
+	sendName          // CLIENT SETNAME
+	sendProbe         // a command with invalid arguments, which tests support and permission harmlessly (G-12)
+	sendFailover      // FAILOVER to a master (G-17)
+	sendClientList    // CLIENT LIST to a master (G-38)
+	sendNotice        // SENTINEL SYNC NOTICE to a peer (SY-9)
+	sendDurability    // CONFIG GET to a restarted master (SY-10)
+	sendPersistence   // CONFIG GET save (D-8)
+	sendKillTest      // CLIENT KILL, to test that synchronous mode may use it (SY-18)
+	sendFlushTest     // CONFIG GET repl-diskless-load (SY-18)
+	sendResync        // forces a full sync (SY-15)
+	sendRelink        // reconnects a replication link (B-736)
+	sendBarrierTest   // WAIT or PUBLISH, to test that a proxy may use them (SY-18)
 	sendReattach      // SLAVEOF to a detached replica at shutdown (D-15)
 	sendPeerList      // SENTINEL SENTINELS to a peer (E-72)
 	sendFailbackQuery // SENTINEL MASTER to a peer (G-99)
-	sendMasterQuery   // the same before a best copy is promoted (D-16)
+	sendMasterQuery   // SENTINEL MASTER to a peer, before a best copy is promoted (D-16)
 	sendPriorityQuery // CONFIG GET to the master (G-99)
 	sendDelivery      // MAINTENANCE, FORGET or ACK to a peer (B-440)
 
-	// To nodes of a cluster that is watched.
+	// Commands to cluster nodes. They must come last, because dispatch recognizes them by range.
 	sendClusterInfo
 	sendClusterNodes
 	sendClusterSettings
-	sendClusterOrder
-	sendClusterRaise
+	sendClusterOrder // CLUSTER FAILOVER
+	sendClusterRaise // CLUSTER BUMPEPOCH
 	sendClusterForget
 	sendClusterSelf    // CLUSTER NODES, for the node's own line
 	sendClusterImports // INFO commandstats
 )
 
-// pendings are the Sends of a connection that have no answer yet, the oldest
-// first. Answers come in the order of the commands, but for those that waited
-// for a write, so that the one looked for is among the first: a connection that
-// thousands of masters share has as many pending. The zero value is empty.
+// pendings is the queue of a connection's Sends that await replies, oldest first. Replies arrive in that order, except
+// that a Send that waited for the disk can be overtaken. A search from the head is therefore short, even on a
+// connection that thousands of masters share. The zero value is empty.
 type pendings struct {
 	list []pending
-	head int // those before it are answered
+	head int // the entries before it have been removed
 	// elections counts the vote requests with first set, which is about one per election (E-19).
 	elections int
 }
@@ -85,8 +85,9 @@ func (q *pendings) len() int { return len(q.list) - q.head }
 
 func (q *pendings) all() []pending { return q.list[q.head:] }
 
-// age says that all but the PINGs was asked d earlier: the answer may have waited
-// for us as long.
+// age backdates the pending commands after the host was suspended for d, because their replies may have been buffered
+// that long and must not count as fresh. PINGs are exempt: a reply shows that the instance is alive, whenever the PING
+// was sent.
 func (q *pendings) age(d time.Duration) {
 	for k := q.head; k < len(q.list); k++ {
 		if q.list[k].is != sendPing {
@@ -102,6 +103,7 @@ func (q *pendings) clear() {
 }
 
 func (q *pendings) push(p pending) {
+	// Reuse the space before head instead of growing, if that frees more than half of the list.
 	if len(q.list) == cap(q.list) && q.head > len(q.list)/2 {
 		n := copy(q.list, q.list[q.head:])
 		clear(q.list[n:])
@@ -113,7 +115,7 @@ func (q *pendings) push(p pending) {
 	}
 }
 
-// take takes out the first with this tag.
+// take removes and returns the oldest entry with this tag.
 func (q *pendings) take(tag Tag) (p pending, ok bool) {
 	for k := q.head; k < len(q.list); k++ {
 		if q.list[k].tag != tag {
@@ -123,7 +125,7 @@ func (q *pendings) take(tag Tag) (p pending, ok bool) {
 		if p.first {
 			q.elections--
 		}
-		// The few before it move up, not the many behind it down.
+		// Close the gap by moving the few entries before it, not the many after it.
 		copy(q.list[q.head+1:k+1], q.list[q.head:k])
 		q.list[q.head] = pending{}
 		if q.head++; q.head == len(q.list) {
@@ -134,20 +136,21 @@ func (q *pendings) take(tag Tag) (p pending, ok bool) {
 	return p, false
 }
 
-// sendNow sends one command on cn at once, whatever is not on disk yet.
+// sendNow sends commands on cn without waiting for the disk. They must not depend on unsaved state.
 func (c *Core) sendNow(cn *conn, p pending, cmds ...[]string) {
 	c.emitNow(c.enlist(cn, p, cmds))
 }
 
-// sendGated sends when all that is dirty so far is on disk.
+// sendGated sends commands on cn once all required changes so far are on disk.
 func (c *Core) sendGated(cn *conn, p pending, cmds ...[]string) {
 	c.emit(c.enlist(cn, p, cmds))
 }
 
+// enlist assigns a tag to p and queues it, so that the reply finds its handler. The caller emits the returned Send.
 func (c *Core) enlist(cn *conn, p pending, cmds [][]string) *Send {
 	invariant.That(cn.state != connClosed, "B-110", "sending a command on a closed connection")
 	cn.sent++
-	// That number is the PINGs'.
+	// Skip the number that is reserved for PINGs.
 	if cn.sent&tagMask == pingNumber {
 		cn.sent++
 	}
@@ -157,7 +160,8 @@ func (c *Core) enlist(cn *conn, p pending, cmds [][]string) *Send {
 	return &Send{Link: cn.id, Tag: p.tag, Cmds: cmds}
 }
 
-// pingSend is the PING of l's connection, the same each time.
+// pingSend returns the Send for a PING on l. It is cached per connection, so that an idle Sentinel allocates nothing
+// for a PING, and rebuilt if PING has been renamed.
 func (l *link) pingSend() *Send {
 	cn, word := &l.cmd, l.word("PING")
 	if cn.ping == nil || cn.ping.Cmds[0][0] != word {
@@ -166,9 +170,8 @@ func (l *link) pingSend() *Send {
 	return cn.ping
 }
 
-// A Tag holds the LinkID it was sent on, so that an answer finds its
-// connection: 2^20 sends are told apart, far more than may be unanswered. The
-// PINGs of a connection share one.
+// A Tag consists of a LinkID, by which a reply finds its connection, and a number within that connection. The numbers
+// wrap after 2^20 Sends, far more than can be pending. All PINGs use pingNumber.
 const (
 	tagBits    = 20
 	tagMask    = 1<<tagBits - 1
@@ -177,10 +180,11 @@ const (
 
 func makeTag(id LinkID, n uint64) Tag { return Tag(uint64(id)<<tagBits | n&tagMask) }
 
-// Link is the connection on which was sent what t names.
+// Link returns the connection on which the Send with this tag was sent.
 func (t Tag) Link() LinkID { return LinkID(t >> tagBits) }
 
-// answer takes a reply to whoever asked.
+// answer matches a reply with its pending command and dispatches it. Cluster seeds and guides have no link, and handle
+// their own replies.
 func (c *Core) answer(in *Answer) {
 	cn := c.conns[in.Tag.Link()]
 	if cn == nil {
@@ -191,12 +195,13 @@ func (c *Core) answer(in *Answer) {
 		c.guideAnswer(in)
 		return
 	}
-	// Looked at before the answer makes room.
+	// Read this before take shortens the queue.
 	full := cn.link.full()
 	p, ok := cn.pending.take(in.Tag)
 	if !ok {
 		return
 	}
+	// The peer has just dropped below its limit of pending elections, so a queued election may start (E-19).
 	if p.first && cn.pending.elections == quorum.MaxUnansweredElections-1 {
 		c.admission.freeRoom()
 	}
@@ -208,7 +213,7 @@ func (c *Core) answer(in *Answer) {
 	if full {
 		c.touch(cn.link)
 		for _, i := range cn.link.users {
-			c.touch(&i.of.node) // what could not be asked can be now
+			c.touch(&i.of.node) // queries that the full link held back can be sent now
 		}
 	}
 	c.hearWords(cn, p.is, &in.Value)

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A vote that was asked for before the machine slept is as old as its answer may be; a
-// PING shows that the other side lives, whenever it was sent.
+// A vote request from before the host was suspended is backdated, because its reply may be that old. A PING is not: its
+// reply shows that the instance is alive, whenever it was sent.
 //
 // Rule: I-16, E-34.
 func TestWhatWasAskedBeforeASleepIsOlder(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"gosentinel/sentinel/internal/pacing"
 )
 
-// restartClocks makes the ping clocks those of a link just created; the next
-// PING is due at once.
+// restartClocks resets the ping clocks to those of a new link. A PING is due immediately and already counts as pending,
+// so an instance that never connects becomes SDOWN after down-after.
 //
 // Rule: behaviour.md 3.1.
 func (c *Core) restartClocks(l *link) {
@@ -25,15 +25,16 @@ func (c *Core) restartClocks(l *link) {
 	c.touch(l)
 }
 
-// silentBefore says that the master behind l, whose clocks have just begun anew, had
-// been silent for d before.
+// silentBefore backdates the silence of the master behind l to at least d. A switch restarts the ping clocks, so a new
+// master that is already down would otherwise delay the next failover by another down-after.
 func (c *Core) silentBefore(l *link, d time.Duration) {
 	l.waits, l.pendingSince = true, min(l.pendingSince, c.now.Mono-d)
 	c.touch(l)
 	c.touch(l.users[0])
 }
 
-// pingPeriod is P of behaviour.md section 2: the smallest of the sharers.
+// pingPeriod returns the interval between PINGs (P in behaviour.md, section 2). A master is pinged up to ten times per
+// down-after, because the time to the next PING delays the detection of its failure.
 //
 // Rule: R-24, W-2, G-54.
 func (l *link) pingPeriod(c *Core) time.Duration {
@@ -48,7 +49,7 @@ func (l *link) pingPeriod(c *Core) time.Duration {
 	return min(c.params.PingPeriod, after)
 }
 
-// downAfter is the smallest down-after of the sharers, which may be thousands.
+// downAfter returns the smallest down-after of l's users. It is cached, because there can be thousands.
 func (l *link) downAfter() time.Duration {
 	if l.after == 0 {
 		l.after = farAway
@@ -59,14 +60,15 @@ func (l *link) downAfter() time.Duration {
 	return l.after
 }
 
-// downAfterChanged says that l has another sharer, or one of them another
-// down-after: it may have to be pinged more often from now on.
+// downAfterChanged must be called when l gains a user or a user's down-after changes, because the ping period may have
+// become shorter.
 func (c *Core) downAfterChanged(l *link) {
 	l.after = 0
 	c.touch(l)
 }
 
-// pingDue is when the next PING is due.
+// pingDue returns when the next PING is due: a period after the last reply. While a PING is pending, it is repeated at
+// most twice per period.
 //
 // Rule: B-301.
 func (l *link) pingDue(c *Core) time.Duration {
@@ -77,34 +79,33 @@ func (l *link) pingDue(c *Core) time.Duration {
 		return c.now.Mono
 	}
 	p := l.pingPeriod(c)
-	// A full link is like one that waits: no PING goes out on it, so lastReply alone would have it
-	// due again and again.
+	// A full link is treated like one with a pending PING. It sends none, so a deadline derived from lastReply alone
+	// would stay in the past.
 	if !l.waits && !l.full() {
 		return c.turn(l, l.lastReply+p-min(l.early, p), p)
 	}
 	return max(l.lastReply+p, l.lastPing+p/2)
 }
 
-// full reports whether nothing more is asked on l before something is answered.
+// full reports whether l has so many pending commands that periodic ones must wait for a reply.
 func (l *link) full() bool { return l.cmd.pending.len() >= maxPending*len(l.users) }
 
-// ping sends one PING.
+// ping sends a PING, unless the link is full.
 //
 // Rule: B-302.
 func (c *Core) ping(l *link) {
-	// Nothing is added to what a silent instance owes; the time counts as a try, so
-	// that this is not looked at again and again.
+	// Do not add to the backlog of an unresponsive instance. Record the attempt anyway, so that pingDue advances.
 	if l.full() {
 		l.lastPing = c.now.Mono
 		return
 	}
 	c.retryAuth(l)
-	// The PING of a new connection is not one of its rhythm, and does not use up the early turn.
+	// The first PING of a connection is not periodic, so it leaves the offset of staggerTurns for the next one.
 	if l.lastPing != never {
 		l.early = 0
 	}
 	l.lastPing = c.now.Mono
-	// Silence counts from the first PING that is unanswered, not from the last (W-2).
+	// Silence counts from the oldest pending PING, so that repeating it does not postpone SDOWN (W-2).
 	if !l.waits {
 		l.waits, l.pendingSince, l.pendingStall = true, c.now.Mono, c.stalled
 	}
@@ -112,7 +113,8 @@ func (c *Core) ping(l *link) {
 	c.emitNow(l.pingSend())
 }
 
-// pong takes any reply to a PING.
+// pong handles any reply to PING. Every reply shows that the host is reachable, but only PONG, LOADING and MASTERDOWN
+// show that the instance is up.
 //
 // Rule: B-303, B-304, B-305.
 func (c *Core) pong(l *link, v resp.Value) {
@@ -126,7 +128,7 @@ func (c *Core) pong(l *link, v resp.Value) {
 		return
 	}
 	pong := strings.HasPrefix(v.Str, "PONG")
-	// It has just become well: what it is may have changed while it could not tell.
+	// The instance has just recovered. Its role may have changed while it replied with errors.
 	if pong && l.unwell {
 		for _, i := range l.users {
 			c.askAnew(i)
@@ -176,11 +178,12 @@ func (c *Core) noteAlive(l *link, isPong bool) {
 	}
 }
 
-// silence is how long the instance behind l has owed an answer.
+// silence returns for how long the instance behind l has been unresponsive, or 0.
 func (l *link) silence(c *Core) time.Duration { return max(0, c.now.Mono-l.silentSince(c)) }
 
-// silentSince is since when the instance behind l owes an answer, farAway if it
-// owes none. Clocks count from the end of our own last stall at the earliest.
+// silentSince returns when the instance behind l became unresponsive, or farAway if it has not. That is the time of the
+// oldest pending PING or, if there is none and the link is disconnected, of the last valid reply. This Sentinel could
+// not read replies during its own stalls, so they are deducted, and one that caused TILT restarts the clock.
 //
 // Rule: B-310, R-18.
 func (l *link) silentSince(c *Core) time.Duration {
@@ -195,7 +198,7 @@ func (l *link) silentSince(c *Core) time.Duration {
 	}
 	since += c.stalled - stall
 	if l.downs > 0 {
-		return since // who was down before a stall of ours is not up by that
+		return since // a local stall must not end SDOWN
 	}
 	return max(since, c.lateTick)
 }

@@ -2,20 +2,18 @@ package sentinel
 
 import "time"
 
-// A process that is gone on a host that lives answers each connect with a refusal,
-// at once. With refused-after a master is down by that, however long down-after
-// is, which is for silence. A host that does not answer, a connect that times out
-// and a connection that ends after it was accepted tell nothing of the kind.
+// If a server process has ended but its host is up, the host refuses each connection immediately. refused-after uses
+// that to mark a master SDOWN without waiting for down-after, which must allow for a slow server. An unreachable host,
+// a timeout and a connection that ends after it was accepted are no such evidence.
 //
 // Rule: G-52.
 
 const (
-	// refusedLeast is the shortest refused-after: a restart takes longer than less.
+	// refusedLeast is the smallest refused-after. No server restarts faster than this.
 	refusedLeast = 50 * time.Millisecond
-	// refusalsMin is how many connects must have been refused.
+	// refusalsMin is how many consecutive attempts must be refused before refusals count as evidence.
 	refusalsMin = 3
-	// refusedQuick is for how long a master that refuses is asked ten times in
-	// refused-after; then ten times a second, till it is down.
+	// refusedQuick is for how long a refusing master is redialled rapidly. Then the limit is ten dials a second.
 	refusedQuick = 2 * time.Second
 	// awaitedRedial is how often a master is dialled while a failover waits for it (D-8).
 	awaitedRedial = 100 * time.Millisecond
@@ -25,7 +23,7 @@ const (
 	watchGapPerMaster = 200 * time.Microsecond
 )
 
-// countRefusal takes how an attempt to connect has ended, or a connection.
+// countRefusal records how a command connection or an attempt ended. Anything but a refusal resets the count.
 func (c *Core) countRefusal(l *link, refused bool) {
 	if !refused {
 		l.refusals = 0
@@ -41,8 +39,7 @@ func (c *Core) countRefusal(l *link, refused bool) {
 // noteInterrupted records that the server has closed a connection on which it was responding.
 func (l *link) noteInterrupted(now time.Duration) { l.interruptedAt = now }
 
-// refusedEnd is when the master behind l is down because it refuses connections,
-// farAway if it is not by that.
+// refusedEnd returns when m is SDOWN by refused-after, or farAway if that is off or too few attempts were refused.
 //
 // Rule: G-52, B-311.
 func (m *master) refusedEnd() time.Duration {
@@ -52,9 +49,9 @@ func (m *master) refusedEnd() time.Duration {
 	return m.link.refusedSince + m.refusedAfter
 }
 
-// redialGap is how long after an attempt a connection is tried again. A master that
-// refuses is tried more often where that may tell something in time: that it is gone,
-// or that it is back without its data, before its replicas are as empty.
+// redialGap returns the interval between attempts to open cn, normally a ping period. A master is redialled sooner to
+// detect in time that its process has ended, or that it has restarted without its data, before its replicas copy the
+// empty data set.
 //
 // Rule: B-111, G-43, G-52.
 func (c *Core) redialGap(cn *conn) time.Duration {
@@ -71,7 +68,7 @@ func (c *Core) redialGap(cn *conn) time.Duration {
 	if m.wantsSync() && l.interruptedAt > cn.triedAt {
 		return min(usual, interruptedRedial)
 	}
-	// A process that ends may still take a connection, and end it.
+	// An exiting process may still accept a connection and close it, so a recent reply also justifies rapid attempts.
 	if l.refusals == 0 && c.now.Mono-l.lastOK > refusedQuick {
 		return usual
 	}

@@ -7,9 +7,9 @@ import (
 	"gosentinel/sentinel/event"
 )
 
-// A master that is told to shut down pauses writes while it waits for lagging replicas, for up to
-// shutdown-timeout. It replies to PING meanwhile, but unlike after CLIENT PAUSE it will not serve again.
-// down-after therefore counts from the start of that wait, which only INFO shows.
+// After SHUTDOWN, a master pauses writes while it waits for lagging replicas, for up to shutdown-timeout. It replies to
+// PING meanwhile, but unlike after CLIENT PAUSE it will not serve again. down-after therefore counts from the start of
+// that wait, which only INFO shows.
 //
 // Rule: B-413.
 
@@ -21,7 +21,8 @@ type shutdownWait struct {
 	hasSuccessor bool
 }
 
-// observeShutdown takes the INFO of m. The wait outlasts the process, until another INFO ends it.
+// observeShutdown updates the wait from m's latest INFO. The record outlasts the server process, until another INFO
+// clears it.
 func (c *Core) observeShutdown(m *master) {
 	wait := &m.link.shutdown
 	// A cluster gives its replicas the whole wait, and replaces a master by its own timeout.

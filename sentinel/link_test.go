@@ -13,8 +13,7 @@ import (
 	"gosentinel/sentinel/event"
 )
 
-// wires is a world of connections for a rig: what was dialled and sent, per
-// connection.
+// wires adds simulated connections to a rig, and records the dials and commands of each.
 type wires struct {
 	*rig
 	dials map[LinkID]Dial
@@ -26,7 +25,7 @@ func newWires(t *testing.T, boot conf.State) *wires {
 	return &wires{rig: newRig(t, boot), dials: map[LinkID]Dial{}, sent: map[LinkID][]*Send{}}
 }
 
-// take files effects and returns the commands sent by them as text.
+// take records effects and returns their commands as text.
 func (w *wires) take(es []Effect) (cmds []string) {
 	for _, e := range es {
 		switch a := e.Action.(type) {
@@ -118,7 +117,9 @@ func down(st conf.State, after time.Duration) conf.State {
 	return st
 }
 
-// Rule: B-113, R-21: no HELLO, names as the original's, INFO at once.
+// The greeting has no HELLO, uses Redis Sentinel's client names, and requests INFO immediately.
+//
+// Rule: B-113, R-21.
 func TestGreeting(t *testing.T) {
 	pass, user := conf.NewSecret("pw"), "ann"
 	boot := watched("mm", "10.0.0.1", 6379, 2)
@@ -176,8 +177,10 @@ func TestCredentials(t *testing.T) {
 	}
 }
 
-// The first attempt is made at once, later ones a ping period apart; one lost
-// connection does not touch the other. Rule: B-111, B-119, W-25.
+// The first attempt is immediate, and later ones are a ping period apart. Losing one connection does not affect the
+// other.
+//
+// Rule: B-111, B-119, W-25.
 func TestReconnect(t *testing.T) {
 	w := newWires(t, watched("mm", "10.0.0.1", 6379, 2))
 	w.pass(tickEvery)
@@ -245,8 +248,9 @@ func TestStalePubSubConnection(t *testing.T) {
 	require.NotEqual(t, id, w.to(6379, true))
 }
 
-// A lost connection leaves the ping clocks alone: SDOWN comes down-after after
-// the PING that nobody answered. Rule: B-110, B-118, B-310, B-311.
+// A lost connection leaves the ping clocks unchanged: SDOWN follows down-after after the unanswered PING.
+//
+// Rule: B-110, B-118, B-310, B-311.
 func TestALostConnectionKeepsThePendingPing(t *testing.T) {
 	w := newWires(t, down(watched("mm", "10.0.0.1", 6379, 2), 2*time.Second))
 	w.pass(tickEvery)
@@ -306,13 +310,14 @@ func TestPeersShareALink(t *testing.T) {
 	w.take(w.do("SENTINEL", "REMOVE", "m1"))
 	require.Equal(t, id, w.to(26379, false))
 	w.reply(26379, "PING", resp.Status("PONG"))
-	require.False(t, w.c.byName["m2"].peers[0].link.waits, "an answer to a ping of the link counts for who is left")
+	require.False(t, w.c.byName["m2"].peers[0].link.waits, "a PING reply counts for the remaining user")
 	w.take(w.do("SENTINEL", "REMOVE", "m2"))
 	require.Zero(t, w.to(26379, false))
 }
 
-// Rule: B-301, B-302, R-24, W-2: a master is pinged every down-after/10, a
-// replica as the original does.
+// A master is pinged every down-after/10, and a replica as often as by Redis Sentinel.
+//
+// Rule: B-301, B-302, R-24, W-2.
 func TestPingPeriods(t *testing.T) {
 	w := newWires(t, down(around(watched("mm", "10.0.0.1", 6379, 2), 1, 0), 5*time.Second))
 	w.pass(tickEvery)
@@ -376,8 +381,9 @@ func TestARefusedSubscriptionClosesTheConnection(t *testing.T) {
 	require.NotZero(t, w.to(6379, true), "retried by B-111")
 }
 
-// At most one INFO and one hello on their way; after an error the next one in
-// a second. Rule: B-503, W-24, B-410.
+// At most one INFO and one hello are in flight. After an error, the next follows in a second.
+//
+// Rule: B-503, W-24, B-410.
 func TestNoFlood(t *testing.T) {
 	w := newWires(t, watched("mm", "10.0.0.1", 6379, 2))
 	count := func(word string) (n int) {
@@ -410,7 +416,7 @@ func TestNoFlood(t *testing.T) {
 	require.Equal(t, 3, count("PUBLISH"), "a publish period after the acknowledgement, or half a ping period before that")
 }
 
-// A connection that cannot even be tried is told in the log, and to nobody.
+// An attempt that fails immediately is logged, but not published.
 //
 // Rule: B-901, behaviour.md 9.2.
 func TestTroubleWithALinkIsLogged(t *testing.T) {

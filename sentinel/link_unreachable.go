@@ -15,7 +15,7 @@ type (
 	// CheckAcks is the action that reads the kernel's state of an established connection. Acks follows,
 	// unless the connection ends first.
 	CheckAcks struct{ Link LinkID }
-	// Acks is the input that answers CheckAcks.
+	// Acks is the input with the result of CheckAcks.
 	Acks struct {
 		Link LinkID
 		// Unacknowledged says that data has been sent and not acknowledged. Data that waits for the
@@ -40,6 +40,8 @@ func (l *link) watchedMaster() *master {
 	return i.of
 }
 
+// reachTiming returns the timing of m's checks. The minimum gap grows with the number of masters, which bounds the
+// total rate if all fail together.
 func (c *Core) reachTiming(m *master) reach.Timing {
 	return reach.Timing{Limit: m.unreachableAfter, MinGap: time.Duration(len(c.masters)) * watchGapPerMaster}
 }
@@ -57,8 +59,8 @@ func (l *link) awaitsVerdict() bool {
 	return m != nil && !m.sdown && l.reach.HasEvidence()
 }
 
-// shortestSilence is the least time for which a Sentinel with these settings has not heard from a silent
-// master when it marks it as down.
+// shortestSilence returns the least time for which a master has been unresponsive when a Sentinel with these settings
+// marks it SDOWN.
 func (m *master) shortestSilence() time.Duration {
 	if m.unreachableAfter == 0 {
 		return m.downAfter
@@ -84,6 +86,8 @@ func (c *Core) hostCheckDue(l *link) time.Duration {
 	return max(l.reach.Next, l.pendingSince+c.reachTiming(m).Grace())
 }
 
+// checkHost queries the kernel for unacknowledged data to a master whose PING is overdue. A host acknowledges data even
+// if its server is busy, so missing acknowledgements distinguish a lost host from a slow server.
 func (c *Core) checkHost(l *link) {
 	if c.now.Mono < c.hostCheckDue(l) {
 		return
@@ -99,6 +103,8 @@ func (c *Core) checkHost(l *link) {
 	c.emitNow(CheckAcks{Link: l.cmd.id})
 }
 
+// acksChecked adds the kernel's TCP state to the evidence, and acts if the master's host now counts as lost. Without
+// unacknowledged data or a pending PING, the evidence is discarded.
 func (c *Core) acksChecked(in Acks) {
 	c.lacksAcks = in.Unavailable
 	cn := c.conns[in.Link]
@@ -113,6 +119,7 @@ func (c *Core) acksChecked(in Acks) {
 		l.reach.Reset(c.now.Mono)
 		return
 	}
+	// Confirm the suspicion with a new connection, and refresh the INFO that successorCouldServe needs.
 	if l.reach.Observe(since, c.now.Mono, c.reachTiming(m)) {
 		c.probeHost(m)
 		for _, r := range m.replicas {
@@ -177,6 +184,8 @@ func (c *Core) earliestUnreachable(m *master) time.Duration {
 	return c.unansweredSince(m.link) + m.unreachableAfter
 }
 
+// probeHost opens a bare TCP connection to the master. If the host accepts or refuses it, the host is reachable, and
+// only the command connection was stuck.
 func (c *Core) probeHost(m *master) {
 	id := c.nextLinkID()
 	c.hostProbes[id] = m.link
