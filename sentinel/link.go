@@ -105,10 +105,10 @@ type link struct {
 	peerProcess // used only on a link to a peer
 }
 
-// newLink creates a link with i as its only user. dual adds a Pub/Sub connection.
-func (c *Core) newLink(i *instance, dual bool) *link {
+// newLink creates a link with i as its only user.
+func (c *Core) newLink(i *instance, hasPubSub bool) *link {
 	l := &link{
-		users: []*instance{i}, dual: dual,
+		users: []*instance{i}, dual: hasPubSub,
 		refusedAt: never, renewedAt: never, movedAt: never, interruptedAt: never,
 		peerProcess: peerProcess{knownAt: c.now.Mono, seenAt: never, accusedAt: never, namedAt: never, replyGate: replyGate{voteReplyGateOpened: never}},
 	}

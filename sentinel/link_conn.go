@@ -197,7 +197,7 @@ func (c *Core) linkDown(in LinkDown) {
 	if cn.alternative {
 		in.Ours = in.Ours && l.search.LocalError
 	} else {
-		// Both need the connection's state, which forget resets.
+		// Both need the connection's state, which is reset below.
 		c.hearEnd(cn, in)
 		c.recordConnectionEnd(cn, in)
 	}

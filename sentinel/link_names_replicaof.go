@@ -103,7 +103,7 @@ func (r *replica) followsDeadIP() bool {
 	if m.boundName == nil || in.MasterPort != m.addr.Port || !isLiteral(in.MasterHost) || !m.mayFollowIPs() {
 		return false
 	}
-	// A Sentinel that knows only a loopback IP of the master cannot tell which other IP is right.
+	// A Sentinel that knows only a loopback IP of the master cannot know which other IP is right.
 	if r.followsAddr(m.addr) || m.followedBy(r) != nil || r.likelyRoute(m.addr) == "" {
 		return false
 	}
