@@ -82,7 +82,7 @@ func (c *Core) instanceFacts(i *instance) diagnose.Instance {
 func (c *Core) serverFacts(i *instance) diagnose.Server {
 	return diagnose.Server{
 		Instance: c.instanceFacts(i), HasReported: i.infoAt != never, Info: i.infoText, HasStalledDisk: i.process.fsyncs.Stalled(),
-		HasRevision: c.hasRevision(i), Revision: i.process.revision.own, RelayedRevision: i.process.revision.relayed,
+		HasRevision: i.process.revision.IsCurrent(c.now.Mono), Revision: i.process.revision.Own, RelayedRevision: i.process.revision.Relayed,
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"gosentinel/internal/rules/timeline"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/internal/supervised"
 	"gosentinel/sentinel/status"
 )
 
@@ -41,7 +42,7 @@ type supervisorReport struct {
 	stoppingSince time.Duration
 	// filesOutdatedUntil is when its supervisor's report of outdated files expires; 0 = there is none.
 	filesOutdatedUntil time.Duration
-	revision           revisionReport
+	revision           supervised.Revision
 	lastBackup         int64 // Unix seconds, according to its supervisor; 0 = none
 }
 
@@ -101,7 +102,7 @@ func (c *Core) recordConditions(m *master, addr replication.Addr, runID string, 
 // recordProcessReport stores the conditions that describe the state of a monitored server's process, and are no
 // faults.
 func (c *Core) recordProcessReport(server *instance, texts map[string]string) {
-	c.recordRevision(server, texts)
+	server.process.revision = supervised.RevisionOf(texts, c.now.Mono)
 	if !server.process.isStopping {
 		server.process.stoppingSince = c.now.Mono
 	}
@@ -158,45 +159,19 @@ func (e explainer) startFailures() (reasons []status.Reason) {
 // noteSupervised records that a supervisor has registered the server.
 func (r *supervisorReport) noteSupervised() { r.supervised = true }
 
-// Revisions show which servers `apply` has left out. No decision depends on them, because a rollout needs
-// readiness and switchovers while the revisions differ.
-//
-// Rule: M-55.
-
-// revisionTTL covers several registrations, even if an unreachable Sentinel delays each of them.
-const revisionTTL = 15 * time.Second
-
-// revisionReport is what a supervisor has last reported. The zero value has expired.
-type revisionReport struct {
-	own     int64
-	relayed int64 // the newest revision according to any Sentinel, or 0
-	expires time.Duration
-}
-
-// recordRevision stores the configuration revision that i's supervisor reports, or clears it if there is none.
-func (c *Core) recordRevision(i *instance, conditions map[string]string) {
-	own, reported := membership.ParseRevision(conditions[membership.Revision])
-	if !reported {
-		i.process.revision = revisionReport{}
-		return
-	}
-	relayed, _ := membership.ParseRevision(conditions[membership.NewestRevision])
-	i.process.revision = revisionReport{own: own, relayed: relayed, expires: c.now.Mono + revisionTTL}
-}
-
-func (c *Core) hasRevision(i *instance) bool { return c.now.Mono < i.process.revision.expires }
-
 // newestRevision returns the highest revision of a live server, and whether it has counted every server.
 // It ignores relayed numbers, which would otherwise circulate forever after a rollback.
+//
+// Rule: M-55.
 func (c *Core) newestRevision(m *master) (newest int64, complete bool) {
 	complete = true
 	m.eachInstance(func(i *instance) {
 		switch {
 		case i.kind == kindPeer:
-		case i.sdown || !c.hasRevision(i):
+		case i.sdown || !i.process.revision.IsCurrent(c.now.Mono):
 			complete = false
 		default:
-			newest = max(newest, i.process.revision.own)
+			newest = max(newest, i.process.revision.Own)
 		}
 	})
 	return newest, complete
@@ -232,22 +207,14 @@ func (t printer) journal(i *instance) {
 	}
 }
 
-// journalReach returns the earliest and the latest second that the journals of the running servers cover exactly, or
-// zero if there is none. The range between them may have gaps.
-func (m *master) journalReach() (reach status.JournalReach) {
-	var seconds []timeline.Second
+// journalReach returns the time range that the journals cover. It leaves out servers that are down, whose journals
+// cannot be read.
+func (m *master) journalReach() status.JournalReach {
+	var summaries []string
 	for _, j := range m.journals {
-		server := m.instanceAt(j.addr)
-		if server == nil || server.sdown {
-			continue
-		}
-		summary, _ := timeline.ParseSummary(j.summary)
-		for _, span := range summary.Exact {
-			seconds = append(seconds, span[:]...)
+		if server := m.instanceAt(j.addr); server != nil && !server.sdown {
+			summaries = append(summaries, j.summary)
 		}
 	}
-	if len(seconds) == 0 {
-		return reach
-	}
-	return status.JournalReach{int64(slices.Min(seconds)), int64(slices.Max(seconds))}
+	return supervised.JournalReach(summaries)
 }
