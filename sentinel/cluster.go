@@ -93,9 +93,13 @@ type member struct {
 	migratesAtomically bool // according to its last CLUSTER INFO
 }
 
-// unheard is a member that has said nothing. Nobody knows how that one behaves: the more
-// dangerous way counts.
-var unheard = member{strangeSince: farAway, stateAt: never, settingsAt: never, electedAt: never, masterAt: never, raisedAt: never, wrongSince: never, mendedAt: never, askedAt: never, toldAt: never, selfAt: never, importsAt: never, refusingSince: never, partial: true}
+// unheard is the state of a node that has reported nothing. It is assumed to serve without full coverage, because
+// that is the setting under which a takeover is more dangerous.
+var unheard = member{
+	strangeSince: farAway, partial: true,
+	stateAt: never, settingsAt: never, electedAt: never, masterAt: never, raisedAt: never, wrongSince: never,
+	mendedAt: never, askedAt: never, toldAt: never, selfAt: never, importsAt: never, refusingSince: never,
+}
 
 // shard is what makes a master that of a shard.
 type shard struct {
@@ -138,7 +142,10 @@ func (c *Core) addCluster(name string, seeds []conf.Endpoint, options conf.Optio
 }
 
 func (c *Core) newCluster(name string, seeds []conf.Endpoint, options conf.Options) *redisCluster {
-	rc := &redisCluster{name: name, seeds: seeds, members: map[nodeAddr]*member{}, viewAt: never, askedAt: never, changedAt: never, lastDownAt: never, calledAt: never, wokenAt: never}
+	rc := &redisCluster{
+		name: name, seeds: seeds, members: map[nodeAddr]*member{},
+		viewAt: never, askedAt: never, changedAt: never, lastDownAt: never, calledAt: never, wokenAt: never,
+	}
 	rc.tending = tending{calmSince: never, moves: cluster.NewMovePacer(never)}
 	rc.proto.options = options
 	rc.proto.instance = newInstance(c, kindMaster, &rc.proto, replication.Addr{Host: seeds[0].Host, Port: seeds[0].Port})
@@ -191,8 +198,8 @@ func (rc *redisCluster) shardOptions() conf.Options {
 // member is what the node at an address has said. It is a copy: any number may look at a
 // core at once, and none of them may change it.
 func (rc *redisCluster) member(a replication.Addr) member {
-	if x := rc.members[nodeAddr{a.IP, a.Port}]; x != nil {
-		return *x
+	if member := rc.members[nodeAddr{a.IP, a.Port}]; member != nil {
+		return *member
 	}
 	return unheard
 }
@@ -200,13 +207,12 @@ func (rc *redisCluster) member(a replication.Addr) member {
 // memberToChange is the same for who has news of that node.
 func (rc *redisCluster) memberToChange(a replication.Addr) *member {
 	key := nodeAddr{a.IP, a.Port}
-	x := rc.members[key]
-	if x == nil {
-		first := unheard
-		x = &first
-		rc.members[key] = x
+	member := rc.members[key]
+	if member == nil {
+		member = new(unheard)
+		rc.members[key] = member
 	}
-	return x
+	return member
 }
 
 // forgetMembers forgets what was said at addresses where no node is any more.
@@ -271,7 +277,8 @@ func (c *Core) callSeed(rc *redisCluster) {
 		c.emitNow(Hangup{Link: rc.called})
 		c.callFailed(rc, "timed out")
 	}
-	if rc.called != 0 || len(rc.shards) > 0 && now-rc.viewAt < 2*viewPeriod {
+	hasFreshView := len(rc.shards) > 0 && now-rc.viewAt < 2*viewPeriod
+	if rc.called != 0 || hasFreshView {
 		return
 	}
 	seed := rc.seeds[rc.nextSeed%len(rc.seeds)]
@@ -301,14 +308,15 @@ func (c *Core) callFailed(rc *redisCluster, why string) {
 	c.recordUnusableTopology(rc, rc.calledIs, why)
 }
 
-// recordUnusableTopology tells why nothing is known from a node.
+// recordUnusableTopology logs, at a limited rate, why a node's CLUSTER NODES reply is missing or unusable. While there
+// is no view, it also keeps the reason for findings and explanations.
 func (c *Core) recordUnusableTopology(rc *redisCluster, at replication.Addr, why string) {
-	who := c.replicaName(at)
+	name := c.replicaName(at)
 	if rc.view == nil {
-		rc.noAnswer = who + ": " + why
+		rc.noAnswer = name + ": " + why
 	}
-	if rc.complaints.Begin(c.now.Mono, problems.Cluster, who+why) {
-		c.logLine(event.LevelWarning, "Cluster '"+rc.name+"': cannot use the topology from "+who+": "+why)
+	if rc.complaints.Begin(c.now.Mono, problems.Cluster, name+why) {
+		c.logLine(event.LevelWarning, "Cluster '"+rc.name+"': cannot use the topology from "+name+": "+why)
 	}
 }
 
@@ -325,32 +333,59 @@ func (c *Core) seedAnswer(rc *redisCluster, v resp.Value) {
 // Rule: CL-11.
 func (c *Core) askNode(i *instance) {
 	rc, now, cn := i.of.shard.of, c.now.Mono, &i.link.cmd
-	x, word := rc.memberToChange(i.addr), i.link.word("CLUSTER")
-	if i.kind == kindMaster || now-x.stateAt >= viewPeriod || rc.troubled() || rc.raising.waits() {
+	member, word := rc.memberToChange(i.addr), i.link.word("CLUSTER")
+	if i.kind == kindMaster || now-member.stateAt >= viewPeriod || rc.troubled() || rc.raising.waits() {
 		c.sendNow(cn, pending{is: sendClusterInfo, inst: i}, []string{word, "INFO"})
 	}
-	// What a node says of itself decides where a shard has lost its master, or has another than we know.
-	matters := i.of.sdown && (x.toldAt <= max(i.of.sdownSince, cn.triedAt) || now-x.toldAt >= max(time.Second, rc.pollPeriod(rc.sweep.down))) || i.of.failover.state != stateNone || (i.kind == kindMaster) != (i.role == replication.Master) || x.wrongSince != never && x.toldAt <= x.wrongSince
-	news := (rc.changedAt > rc.askedAt || rc.changedAt >= rc.viewAt) && now-rc.askedAt >= time.Second
-	answers := i.connected() && !i.sdown
-	askNodes := matters || answers && (news || now-rc.askedAt >= viewPeriod && rc.isNext(i))
+	isReachable := i.isUpAndConnected()
+	askNodes := rc.needsOwnReport(i, member, now) || isReachable && rc.shouldRefreshViewFrom(i, now)
 	if askNodes {
-		if x.askedAt = now; answers {
+		member.askedAt = now
+		if isReachable { // otherwise another node must still refresh the view
 			rc.askedAt = now
 		}
 		c.sendNow(cn, pending{is: sendClusterNodes, inst: i}, []string{word, "NODES"})
 	}
 	c.pollMigrations(i, askNodes)
-	if now-x.settingsAt >= settingsEvery {
-		x.settingsAt = now
+	if now-member.settingsAt >= settingsEvery {
+		member.settingsAt = now
 		c.sendNow(cn, pending{is: sendClusterSettings, inst: i}, []string{i.link.word("CONFIG"), "GET", "cluster-*"})
 	}
 }
 
-// isNext reports whether it is the turn of i to tell all of the cluster, of those that answer: each has doubts of its own.
+// isUpAndConnected reports whether a command that is sent to i now can be expected to arrive.
+func (i *instance) isUpAndConnected() bool { return !i.sdown && i.connected() }
+
+// needsOwnReport reports whether a decision depends on what i itself lists in CLUSTER NODES.
+func (rc *redisCluster) needsOwnReport(i *instance, member *member, now time.Duration) bool {
+	m := i.of
+	if m.sdown {
+		// The node may be promoted, or may have been elected already.
+		predatesOutageOrConnection := member.toldAt <= max(m.sdownSince, i.link.cmd.triedAt)
+		if predatesOutageOrConnection || now-member.toldAt >= max(time.Second, rc.pollPeriod(rc.sweep.down)) {
+			return true
+		}
+	}
+	hasUnexpectedRole := (i.kind == kindMaster) != (i.role == replication.Master)    // the cluster may have switched
+	awaitsRepair := member.wrongSince != never && member.toldAt <= member.wrongSince // a repair needs a fresh report
+	return m.failover.state != stateNone || hasUnexpectedRole || awaitsRepair
+}
+
+// shouldRefreshViewFrom reports whether to refresh the view from the reachable node i. After a change any node will do,
+// at most once a second. The routine refresh goes to the nodes in turn.
+func (rc *redisCluster) shouldRefreshViewFrom(i *instance, now time.Duration) bool {
+	hasChanged := rc.changedAt > rc.askedAt || rc.changedAt >= rc.viewAt
+	if hasChanged && now-rc.askedAt >= time.Second {
+		return true
+	}
+	return now-rc.askedAt >= viewPeriod && rc.isNext(i)
+}
+
+// isNext reports whether no reachable node has gone longer than i without a CLUSTER NODES poll. The nodes take turns
+// because their views differ: each suspects other nodes of having failed.
 func (rc *redisCluster) isNext(i *instance) bool {
 	asked := rc.member(i.addr).askedAt
-	earlier := func(o *instance) bool { return !o.sdown && o.connected() && rc.member(o.addr).askedAt < asked }
+	earlier := func(o *instance) bool { return o.isUpAndConnected() && rc.member(o.addr).askedAt < asked }
 	return !slices.ContainsFunc(rc.shards, func(m *master) bool {
 		return earlier(&m.instance) || slices.ContainsFunc(m.replicas, func(r *replica) bool { return earlier(&r.instance) })
 	})
@@ -386,25 +421,26 @@ func (c *Core) nodeReply(i *instance, is sendKind, v resp.Value) {
 }
 
 // hearState takes a reply of CLUSTER INFO.
-func (c *Core) hearState(rc *redisCluster, x *member, v resp.Value) {
+func (c *Core) hearState(rc *redisCluster, member *member, v resp.Value) {
 	state, ok := cluster.ParseInfo(v.Str)
 	if !ok {
 		return
 	}
-	if x.stateAt != never && state != x.state {
+	if member.stateAt != never && state != member.state {
 		rc.changedAt = c.now.Mono
 	}
-	// What is decided by it: whether all is well there, and whether it has told since a master is down.
-	news := state.OK != x.state.OK || rc.troubled() && x.stateAt <= rc.lastDownAt
-	x.state, x.stateAt = state, c.now.Mono
-	x.migratesAtomically = cluster.HasAtomicMigration(v.Str)
+	// The decisions for failed shards depend on the node's cluster_state, and wait for its first reply in an outage.
+	wasAwaited := rc.troubled() && member.stateAt <= rc.lastDownAt
+	affectsDecisions := state.OK != member.state.OK || wasAwaited
+	member.state, member.stateAt = state, c.now.Mono
+	member.migratesAtomically = cluster.HasAtomicMigration(v.Str)
 	// Without full coverage a node reports ok, and still answers CLUSTERDOWN for slots that have no owner.
 	if state.OK && state.Covered == cluster.Slots {
-		x.refusingSince = never
-	} else if x.refusingSince == never {
-		x.refusingSince = c.now.Mono
+		member.refusingSince = never
+	} else if member.refusingSince == never {
+		member.refusingSince = c.now.Mono
 	}
-	if news {
+	if affectsDecisions {
 		c.touchLost(rc)
 	}
 }
@@ -413,15 +449,15 @@ func (c *Core) hearState(rc *redisCluster, x *member, v resp.Value) {
 // without full coverage.
 //
 // Rule: CL-11, CL-33.
-func (x *member) hearSettings(v resp.Value) {
-	x.partial = true
+func (member *member) hearSettings(v resp.Value) {
+	member.partial = true
 	for k := 0; k+1 < len(v.Elems); k += 2 {
 		switch value := v.Elems[k+1].Str; v.Elems[k].Str {
 		case "cluster-node-timeout":
 			n, _ := strconv.ParseInt(value, 10, 64)
-			x.timeout = span(time.Duration(min(max(n, 0), ms(longest))) * time.Millisecond)
+			member.timeout = span(time.Duration(min(max(n, 0), ms(longest))) * time.Millisecond)
 		case "cluster-require-full-coverage":
-			x.partial = value != "yes"
+			member.partial = value != "yes"
 		}
 	}
 }
@@ -466,34 +502,36 @@ func (c *Core) hearNodes(rc *redisCluster, i *instance, v resp.Value) {
 		return
 	}
 	rc.viewAt = c.now.Mono
-	news := rc.noteWord(i, nodes, c.now.Mono)
+	affectsDecisions := rc.noteWord(i, nodes, c.now.Mono)
 	if rc.told.Hear(nodes, c.now.Mono) || rc.view == nil {
 		c.viewAnew(rc)
-		news = true
+		affectsDecisions = true
 	}
 	c.noteStrangers(rc)
 	rc.noAnswer = ""
 	c.arrange(rc)
 	c.confirmOwners(rc)
-	if news {
+	if affectsDecisions {
 		c.touchLost(rc)
 	} else if i != nil {
 		c.touch(&i.of.node)
 	}
 }
 
-// noteWord notes what a node says of itself, if it does, and reports whether it has not said so before since it
-// was connected, or since the master of its shard is down.
-func (rc *redisCluster) noteWord(i *instance, nodes []cluster.Node, now time.Duration) (news bool) {
+// noteWord records what i lists for itself and its master in CLUSTER NODES. It reports whether failed shards must be
+// re-evaluated: the report has changed, or is the first on this connection or since the shard's master went down.
+func (rc *redisCluster) noteWord(i *instance, nodes []cluster.Node, now time.Duration) bool {
 	me := cluster.Self(nodes)
 	if i == nil || me == nil {
 		return false
 	}
-	x := rc.memberToChange(i.addr)
-	before := *x
-	x.id, x.toldAt, x.owns, x.behind = me.ID, now, me.Owns(), cluster.FollowsNobody(nodes)
-	x.masterSlots = cluster.MasterSlots(nodes)
-	return before.id != x.id || !slices.Equal(before.masterSlots, x.masterSlots) || before.owns != x.owns || before.behind != x.behind || before.toldAt <= max(i.link.cmd.triedAt, i.of.sdownSince)
+	member := rc.memberToChange(i.addr)
+	before := *member
+	member.id, member.toldAt, member.owns, member.behind = me.ID, now, me.Owns(), cluster.FollowsNobody(nodes)
+	member.masterSlots = cluster.MasterSlots(nodes)
+	hasChanged := before.id != member.id || before.owns != member.owns || before.behind != member.behind ||
+		!slices.Equal(before.masterSlots, member.masterSlots)
+	return hasChanged || before.toldAt <= max(i.link.cmd.triedAt, i.of.sdownSince)
 }
 
 // viewAnew makes the view of a cluster of which something else is known now.
@@ -517,14 +555,14 @@ func (c *Core) removeCluster(rc *redisCluster) {
 		c.endCall(rc)
 	}
 	c.drop(rc)
-	c.clusters = slices.DeleteFunc(c.clusters, func(x *redisCluster) bool { return x == rc })
+	c.clusters = slices.DeleteFunc(c.clusters, func(other *redisCluster) bool { return other == rc })
 }
 
 // removeShard forgets a shard that has no slots any more.
 func (c *Core) removeShard(m *master) {
 	rc := m.shard.of
 	invariant.That(slices.Contains(rc.shards, m), "CL-4", "cannot remove unknown shard %s", m.name)
-	rc.shards = slices.DeleteFunc(rc.shards, func(x *master) bool { return x == m })
+	rc.shards = slices.DeleteFunc(rc.shards, func(other *master) bool { return other == m })
 	c.removeMaster(m)
 }
 

@@ -13,21 +13,21 @@ import (
 //
 // Rule: CL-83, K-2.19.
 func (c *Core) explainCluster(id ReqID, rc *redisCluster, asJSON bool) {
-	x := c.clusterOverview(rc)
+	overview := c.clusterOverview(rc)
 	if asJSON {
-		all := make([]status.Explanation, len(x.Shards))
-		for k, name := range x.Shards {
+		all := make([]status.Explanation, len(overview.Shards))
+		for k, name := range overview.Shards {
 			all[k], _ = c.Explanation(name)
 		}
 		text, _ := escape.Marshal(all) // it holds nothing that has no form
 		c.reply(id, resp.Str(string(text)))
 		return
 	}
-	e := diagnose.ClusterExplanation{Overview: x, IsUnknown: rc.view == nil, SeedError: rc.noAnswer}
+	e := diagnose.ClusterExplanation{Overview: overview, IsUnknown: rc.view == nil, SeedError: rc.noAnswer}
 	for _, i := range rc.refusingMasters() {
 		e.Refusing = append(e.Refusing, c.subject(i))
 	}
-	for _, name := range x.Shards {
+	for _, name := range overview.Shards {
 		_, sentence := c.verdict(c.byName[name])
 		e.Sentences = append(e.Sentences, sentence)
 	}

@@ -33,18 +33,20 @@ func (rc *redisCluster) pollPeriod(n int) time.Duration {
 // Rule: CL-41, CL-42.
 func (c *Core) pollMigrations(i *instance, askedNodes bool) {
 	rc, now, cn := i.of.shard.of, c.now.Mono, &i.link.cmd
-	x := rc.memberToChange(i.addr)
-	if i.kind == kindReplica && (now-x.importsAt >= time.Second || i.of.sdown && x.importsAt <= i.of.sdownSince) {
+	member := rc.memberToChange(i.addr)
+	// A promotion waits for a count from after the master's SDOWN, so that query ignores the rate limit.
+	isAwaited := i.of.sdown && member.importsAt <= i.of.sdownSince
+	if i.kind == kindReplica && (now-member.importsAt >= time.Second || isAwaited) {
 		c.sendNow(cn, pending{is: sendClusterImports, inst: i}, []string{i.link.word("INFO"), "commandstats"})
 	}
 	if askedNodes || i.kind != kindMaster && i.role != replication.Master {
 		return
 	}
 	period := rc.pollPeriod(len(rc.shards))
-	if len(x.open) > 0 || x.selfAt <= max(rc.lastDownAt, i.of.shard.importedAt) {
+	if len(member.open) > 0 || member.selfAt <= max(rc.lastDownAt, i.of.shard.importedAt) {
 		period = min(period, 10*rc.sweepPeriod())
 	}
-	if now-x.selfAt >= period {
+	if now-member.selfAt >= period {
 		c.sendNow(cn, pending{is: sendClusterSelf, inst: i}, []string{i.link.word("CLUSTER"), "NODES"})
 	}
 }
@@ -65,13 +67,13 @@ func (c *Core) hearSelf(rc *redisCluster, i *instance, v resp.Value) {
 
 // noteOpenSlots records the migrations that a node has just reported. They are kept while the node is down.
 func (c *Core) noteOpenSlots(rc *redisCluster, i *instance, open []cluster.Migration) {
-	x := rc.memberToChange(i.addr)
-	changed := !slices.Equal(x.open, open)
+	member := rc.memberToChange(i.addr)
+	changed := !slices.Equal(member.open, open)
 	if changed {
 		rc.openChangedAt = c.now.Mono
 	}
-	awaited := x.selfAt <= rc.lastDownAt
-	x.open, x.selfAt = open, c.now.Mono
+	awaited := member.selfAt <= rc.lastDownAt
+	member.open, member.selfAt = open, c.now.Mono
 	if rc.troubled() && (changed || awaited) {
 		c.touchLost(rc)
 	}
@@ -82,11 +84,11 @@ func (c *Core) noteOpenSlots(rc *redisCluster, i *instance, open []cluster.Migra
 //
 // Rule: CL-42.
 func (c *Core) hearImports(rc *redisCluster, i *instance, v resp.Value) {
-	m, x := i.of, rc.memberToChange(i.addr)
-	awaited := x.importsAt <= m.sdownSince
+	m, member := i.of, rc.memberToChange(i.addr)
+	awaited := member.importsAt <= m.sdownSince
 	imports := cluster.ImportedKeys(v.Str)
-	grew := imports > 0 && imports != x.imports
-	x.imports, x.importsAt = imports, c.now.Mono
+	grew := imports > 0 && imports != member.imports
+	member.imports, member.importsAt = imports, c.now.Mono
 	if grew {
 		m.shard.importedAt = c.now.Mono
 		c.askAnew(&m.instance)
@@ -103,15 +105,19 @@ func (c *Core) hearImports(rc *redisCluster, i *instance, v resp.Value) {
 // Rule: CL-41.
 func (rc *redisCluster) eachOpenSlot(f func(at *instance, open cluster.Migration, owners []string)) {
 	rc.eachNode(func(i *instance) {
-		x, m := rc.members[nodeAddr{i.addr.IP, i.addr.Port}], i.of
-		if x == nil || len(x.open) == 0 {
+		member, m := rc.members[nodeAddr{i.addr.IP, i.addr.Port}], i.of
+		if member == nil || len(member.open) == 0 {
 			return
 		}
 		n := rc.nodeAt(i.addr)
-		if n == nil || n.ID != m.shard.owner && (!m.sdown || i.sdown) {
+		if n == nil {
 			return
 		}
-		for _, open := range x.open {
+		reportsForMaster := m.sdown && !i.sdown
+		if n.ID != m.shard.owner && !reportsForMaster {
+			return
+		}
+		for _, open := range member.open {
 			if owners := rc.view.Ends(n.ID, open); owners != nil {
 				f(i, open, owners)
 			}
@@ -171,11 +177,11 @@ func (c *Core) promotionRisks(rc *redisCluster, down []*master) map[*master]*clu
 func (c *Core) slotMismatch(m *master) *cluster.Risk {
 	rc := m.shard.of
 	for _, r := range m.replicas {
-		n, x := rc.nodeAt(r.addr), rc.member(r.addr)
-		if n == nil || n.Of != m.shard.owner || r.sdown || x.behind || x.toldAt <= m.sdownSince {
+		n, member := rc.nodeAt(r.addr), rc.member(r.addr)
+		if n == nil || n.Of != m.shard.owner || r.sdown || member.behind || member.toldAt <= m.sdownSince {
 			continue
 		}
-		if s := rc.view.ShardOf(n.Of); s != nil && x.masterSlots != nil && !slices.Equal(s.Slots, x.masterSlots) {
+		if s := rc.view.ShardOf(n.Of); s != nil && member.masterSlots != nil && !slices.Equal(s.Slots, member.masterSlots) {
 			return &cluster.Risk{Kind: cluster.RiskOutdatedSlots, Source: r.name}
 		}
 	}
@@ -193,22 +199,25 @@ func (c *Core) staleReplicas(m *master) *cluster.Risk {
 	if d.Action == bestcopy.Promote && m.options.WaitForBestCopy.Set && isWaitOver {
 		return nil
 	}
-	l := d.Limits
+	limits := d.Limits
 	for k, r := range m.replicas {
 		if r.sdown || r.role != replication.Replica || m.shard.refuses(r) {
 			continue
 		}
-		// Other reasons to reject a replica, such as its priority, say nothing about its data.
-		x := d.replicas()[k].Candidate
-		if x.Evidence == replication.Unreported {
-			continue // see unpolled
+		candidate := d.replicas()[k].Candidate
+		if candidate.Evidence == replication.Unreported {
+			continue // unpolled holds the promotion until it has reported
 		}
-		lacks := replication.Reject(replication.Candidate{Priority: 1, LinkDown: x.LinkDown, Offset: x.Offset, Lag: x.Lag, Foreign: x.Foreign, Unsynced: x.Unsynced, Evidence: x.Evidence}, l)
+		// Other reasons to reject a replica, such as its priority, say nothing about its data.
+		lacks := replication.Reject(replication.Candidate{
+			Priority: 1, LinkDown: candidate.LinkDown, Offset: candidate.Offset, Lag: candidate.Lag,
+			Foreign: candidate.Foreign, Unsynced: candidate.Unsynced, Evidence: candidate.Evidence,
+		}, limits)
 		if lacks == "" && r.currency() == health.Outdated {
 			lacks = "it fell behind before the master failed"
 		}
 		switch {
-		case lacks == "" && replication.Reject(x, l) == "":
+		case lacks == "" && replication.Reject(candidate, limits) == "":
 			return nil
 		case lacks != "" && why == nil:
 			why = &cluster.Risk{Kind: cluster.RiskStaleReplicas, Source: r.name, Lacks: lacks}
@@ -252,9 +261,13 @@ func (s *shard) mayHoldOtherShard(r *replica) bool {
 	if r.copiedOtherNode() || (foreignID != "" && foreignID == r.info.ReplID) {
 		return true
 	}
+	if r.of.infoAt != never || r.record.SyncedID == r.info.ReplID {
+		return false // the master's ID is known, or r is recorded as having synchronized under this one
+	}
 	ids := &s.of.sweep.replIDs
 	m, seen := ids.shards[r.info.ReplID]
-	return seen && (m != r.of || ids.incomplete) && r.of.infoAt == never && r.record.SyncedID != r.info.ReplID
+	// If some shard has reported no ID, any ID could be that shard's.
+	return seen && (m != r.of || ids.incomplete)
 }
 
 // unpolled names a reachable node that may know of a risk and has not been heard since a master went down; "" if there
@@ -269,15 +282,16 @@ func (c *Core) unpolled(rc *redisCluster, down []*master) string {
 	for _, m := range down {
 		since = max(since, m.sdownSince)
 		for _, r := range m.replicas {
-			if !r.sdown && r.connected() && (rc.member(r.addr).importsAt <= m.sdownSince || !r.reportedOnThisConnection()) {
+			if r.isUpAndConnected() && (rc.member(r.addr).importsAt <= m.sdownSince || !r.reportedOnThisConnection()) {
 				return r.name
 			}
 		}
 	}
 	for _, m := range rc.shards {
 		at := m.addr
-		// The shard has a new master that this Sentinel has not followed yet.
-		if owner := rc.view.Node(m.shard.owner); owner != nil && (m.sdown || m.role == replication.Replica) && m.findReplica(owner.Addr) != nil {
+		// The shard may have a new master that this Sentinel has not followed yet.
+		mayHaveSwitched := m.sdown || m.role == replication.Replica
+		if owner := rc.view.Node(m.shard.owner); owner != nil && mayHaveSwitched && m.findReplica(owner.Addr) != nil {
 			at = owner.Addr
 		}
 		if rc.member(at).selfAt <= since && (!m.sdown || c.successor(m) != nil) {

@@ -48,8 +48,10 @@ func (c *Core) orderNode(m *master, r *replica) bool {
 		}
 		d.Because = "manual switchover"
 		f.switchesNode = true
+	// The operator has decided, so no hold applies. FORCE needs the votes of a majority of the masters.
 	case f.kind.isManual():
-		if d.Act = cluster.TakeOver; c.outlook(m.shard.of).Majority() {
+		d.Act = cluster.TakeOver
+		if c.outlook(m.shard.of).Majority() {
 			d.Act = cluster.Force
 		}
 		d.Because = "manual failover"
@@ -110,8 +112,8 @@ func (c *Core) refuseHandover(m *master, r *replica) refusal.Reason {
 		return refusal.Quoted("ERR " + why.String())
 	}
 	rc := m.shard.of
-	x, timeout := rc.member(r.addr), c.outlook(rc).Timeout()
-	left := max(x.electedAt+4*timeout, x.masterAt+timeout/2) + time.Second - c.now.Mono
+	member, timeout := rc.member(r.addr), c.outlook(rc).Timeout()
+	left := max(member.electedAt+4*timeout, member.masterAt+timeout/2) + time.Second - c.now.Mono
 	if left <= 0 {
 		return nil
 	}
@@ -121,8 +123,8 @@ func (c *Core) refuseHandover(m *master, r *replica) refusal.Reason {
 // nodeChanged takes that a node has another role than before.
 func (c *Core) nodeChanged(i *instance, role replication.Role) {
 	// A master that is seen for the first time has been one for who knows how long.
-	if x := i.of.shard.of.memberToChange(i.addr); role == replication.Master && (i.kind == kindReplica || x.masterAt != never) {
-		x.electedAt = c.now.Mono
+	if member := i.of.shard.of.memberToChange(i.addr); role == replication.Master && (i.kind == kindReplica || member.masterAt != never) {
+		member.electedAt = c.now.Mono
 	}
 	c.askAnew(i) // who owns its slots now?
 	c.touchOthers(i.of)
@@ -159,15 +161,19 @@ func (c *Core) confirmOwners(rc *redisCluster) {
 //
 // Rule: CL-35.
 func (m *master) hasUnprovenOwner(r *replica) bool {
-	if !m.sdown || r.role != replication.Master || r.sdown || !r.connected() {
+	if !m.sdown || r.role != replication.Master || !r.isUpAndConnected() {
 		return false
 	}
 	rc := m.shard.of
 	n := rc.nodeAt(r.addr)
-	if n == nil || !n.Owns() || rc.view.Owns(n.ID) && m.isPassedBy(n) {
+	if n == nil || !n.Owns() {
 		return false
 	}
-	return m.hasOrdered(r) || r.wasOurs // one that was no replica then is a former master, whose data are old
+	if rc.view.Owns(n.ID) && m.isPassedBy(n) {
+		return false // its claim is proven
+	}
+	// A node that was not m's replica when m failed is a former master with old data, and must not win the slots.
+	return m.hasOrdered(r) || r.wasOurs
 }
 
 // hasOrdered reports whether we have told r to take over in this outage of m.
@@ -183,8 +189,11 @@ func (c *Core) confirmOwner(m *master, r *replica, epoch uint64) {
 	if rc.member(r.addr).state.CurrentEpoch <= epoch {
 		rc.eachNode(func(i *instance) {
 			n := rc.nodeAt(i.addr)
-			if n == nil || !i.connected() || i.sdown || i == &r.instance || i.role != replication.Replica && !rc.view.Owns(n.ID) {
+			if n == nil || !i.isUpAndConnected() || i == &r.instance {
 				return
+			}
+			if i.role != replication.Replica && !rc.view.Owns(n.ID) {
+				return // a higher epoch could give it the slots of another node
 			}
 			last, other := rc.member(i.addr).raisedAt, rc.member(at.addr).raisedAt
 			if last < other || last == other && i.role == replication.Replica {
@@ -218,7 +227,7 @@ type raising struct {
 }
 
 // waits reports whether something is left to do.
-func (x *raising) waits() bool { return len(x.taken) > 0 }
+func (bumps *raising) waits() bool { return len(bumps.taken) > 0 }
 
 // raisePatience is how long a node may take to hear of the epoch of another.
 const raisePatience = 5 * time.Second
@@ -228,61 +237,60 @@ func (c *Core) tookOver(m *master, r *replica) {
 	if m.shard == nil || !m.failover.tookOver {
 		return
 	}
-	x := &m.shard.of.raising
-	x.taken = append(x.taken, r.addr)
-	x.todo = nil
+	bumps := &m.shard.of.raising
+	bumps.taken = append(bumps.taken, r.addr)
+	bumps.todo = nil
 	c.touch(m.shard.of)
 }
 
-// raiseEpochs has the next node rise, if there is one and the time has come.
+// raiseEpochs sends CLUSTER BUMPEPOCH to the next node, when that is due. It waits while any shard can still be failed
+// over, because a new epoch would restart the cluster's elections.
 func (c *Core) raiseEpochs(rc *redisCluster) {
-	x := &rc.raising
-	if !x.waits() || slices.ContainsFunc(rc.shards, func(m *master) bool { return m.failover.state != stateNone || m.odown && c.someEligible(m) }) {
+	bumps := &rc.raising
+	awaitsFailover := func(m *master) bool { return m.failover.state != stateNone || m.odown && c.someEligible(m) }
+	if !bumps.waits() || slices.ContainsFunc(rc.shards, awaitsFailover) {
 		return
 	}
-	if x.todo == nil {
-		x.todo, x.epoch, x.since = rc.toRaise(c), 0, c.now.Mono
+	if bumps.todo == nil {
+		bumps.todo, bumps.epoch, bumps.since = rc.toRaise(c), 0, c.now.Mono
 		// The first one has to know of the take-overs, or it only draws level with them.
-		for _, a := range x.taken {
+		for _, a := range bumps.taken {
 			if n := rc.nodeAt(a); n != nil {
-				x.epoch = max(x.epoch, n.Epoch)
+				bumps.epoch = max(bumps.epoch, n.Epoch)
 			}
 		}
 	}
-	if len(x.todo) == 0 {
-		*x = raising{}
+	if len(bumps.todo) == 0 {
+		*bumps = raising{}
 		return
 	}
-	i := rc.instanceAt(x.todo[0])
-	if i == nil || !i.connected() || i.sdown {
-		x.todo = x.todo[1:]
+	i := rc.instanceAt(bumps.todo[0])
+	if i == nil || !i.isUpAndConnected() {
+		bumps.todo = bumps.todo[1:]
 		return
 	}
 	// Behind another it only rises above him if it knows of him.
-	if rc.member(i.addr).state.CurrentEpoch < x.epoch && c.now.Mono-x.since < raisePatience {
+	if rc.member(i.addr).state.CurrentEpoch < bumps.epoch && c.now.Mono-bumps.since < raisePatience {
 		c.askAnew(i)
 		return
 	}
-	x.todo, x.since = x.todo[1:], c.now.Mono
+	bumps.todo, bumps.since = bumps.todo[1:], c.now.Mono
 	c.sendNow(&i.link.cmd, pending{is: sendClusterRaise, inst: i}, []string{i.link.word("CLUSTER"), "BUMPEPOCH"})
 }
 
-// toRaise is who is to rise, in that order.
+// toRaise lists the nodes whose epochs are to be raised, in order. The promoted nodes come last, to end up highest.
 func (rc *redisCluster) toRaise(c *Core) (todo []replication.Addr) {
-	others := 0
 	for _, m := range rc.shards {
 		a := m.current()
-		// Who has been reset has lost its slots, and others do not know: its new epoch would take them from their owner.
-		if n := rc.nodeAt(a); n != nil && rc.view.Owns(n.ID) && c.sight(m.currentInstance()) == cluster.Up && !slices.ContainsFunc(rc.raising.taken, a.Same) {
+		// A master that was reset is still listed as an owner elsewhere. A new epoch would take the slots from the real one.
+		if rc.ownsAt(a) && c.sight(m.currentInstance()) == cluster.Up && !slices.ContainsFunc(rc.raising.taken, a.Same) {
 			todo = append(todo, a)
-			others++
 		}
 	}
-	// Where nobody else has slots a replica will do: it raises what all know of, and claims nothing.
+	// Without another master, one replica serves the purpose: it raises the current epoch and claims nothing.
 	rc.eachNode(func(i *instance) {
-		if others == 0 && i.kind == kindReplica && i.connected() && !i.sdown && i.role == replication.Replica {
+		if len(todo) == 0 && i.kind == kindReplica && i.isUpAndConnected() && i.role == replication.Replica {
 			todo = append(todo, i.addr)
-			others++
 		}
 	})
 	return append(todo, rc.raising.taken...)

@@ -30,9 +30,18 @@ func (c *Core) sight(i *instance) cluster.Sight {
 // the down-after timers, so even a node that has long been unresponsive is not SDOWN yet.
 func (c *Core) unproven(i *instance) bool { return !i.sdown && i.link.lastReply <= i.of.switched.at }
 
-// doubtful reports whether a node that is not down may be about to be.
+// doubtful reports whether a node that is not SDOWN may already be unreachable, so that no decision should rely on it.
 func (c *Core) doubtful(i *instance) bool {
-	return !i.sdown && (!i.connected() || c.unproven(i) || i.link.waits && c.now.Mono-i.link.pendingSince > min(c.params.PingPeriod, i.of.downAfter)/2)
+	if i.sdown {
+		return false
+	}
+	isReplyLate := i.link.waits && c.now.Mono-i.link.pendingSince > min(c.params.PingPeriod, i.of.downAfter)/2
+	return !i.connected() || c.unproven(i) || isReplyLate
+}
+
+// mayBeIsolated reports whether a node could be serving clients that this Sentinel cannot see.
+func (c *Core) mayBeIsolated(i *instance) bool {
+	return c.sight(i) == cluster.Silent || c.doubtful(i)
 }
 
 // unreachableOwner returns the replica that the cluster has promoted in place of m, if it stopped
@@ -45,88 +54,111 @@ func (c *Core) unreachableOwner(m *master) *replica {
 	}
 	for _, r := range m.replicas {
 		node := m.shard.of.nodeAt(r.addr)
-		mayBeIsolated := c.sight(&r.instance) == cluster.Silent || c.doubtful(&r.instance)
-		if mayBeIsolated && node != nil && node.ID == m.shard.owner {
+		if c.mayBeIsolated(&r.instance) && node != nil && node.ID == m.shard.owner {
 			return r
 		}
 	}
 	return nil
 }
 
-// outlook is what decides on a shard that has lost its master.
+// stateReplies summarizes the latest CLUSTER INFO replies of the nodes that are up.
+type stateReplies struct {
+	newest   time.Duration
+	oldest   time.Duration // among the nodes that are expected to reply
+	newestOK time.Duration // the newest with cluster_state:ok
+	witness  string        // the node that sent that one
+}
+
+// outlook collects the facts from which package cluster decides whether a failed shard may be failed over. They cover
+// all shards, because that depends on whether a majority of the masters is up, or may be serving elsewhere.
 //
 // Rule: CL-31 to CL-33.
 func (c *Core) outlook(rc *redisCluster) *cluster.Outlook {
-	o := &cluster.Outlook{Level: cluster.LevelNamed(rc.proto.options.ClusterFailover), Always: rc.proto.options.ClusterTakeover == "always", Now: c.now.Mono, ReturnedAt: rc.returnedAt, Shards: make([]cluster.Lookout, 0, len(rc.shards))}
-	answered, good, witness := never, never, ""
-	owed := farAway // the oldest CLUSTER INFO reply among the reachable nodes
+	options := &rc.proto.options
+	o := &cluster.Outlook{
+		Level: cluster.LevelNamed(options.ClusterFailover), Always: options.ClusterTakeover == "always",
+		Now: c.now.Mono, ReturnedAt: rc.returnedAt, Shards: make([]cluster.Lookout, 0, len(rc.shards)),
+	}
+	replies := stateReplies{newest: never, oldest: farAway, newestOK: never}
 	rc.eachNode(func(i *instance) {
-		x := rc.member(i.addr)
-		o.NodeTimeout = max(o.NodeTimeout, x.timeout)
+		member := rc.member(i.addr)
+		o.NodeTimeout = max(o.NodeTimeout, member.timeout)
 		switch c.sight(i) {
 		case cluster.Silent:
-			o.Partial = o.Partial || x.partial
+			o.Partial = o.Partial || member.partial
 		case cluster.Up:
-			answered = max(answered, x.stateAt)
-			if i.connected() && !i.link.unwell && !i.sdown {
-				owed = min(owed, x.stateAt)
+			replies.newest = max(replies.newest, member.stateAt)
+			if i.isUpAndConnected() && !i.link.unwell {
+				replies.oldest = min(replies.oldest, member.stateAt)
 			}
-			if x.state.OK && x.stateAt > good {
-				good, witness = x.stateAt, c.replicaName(i.addr)
+			if member.state.OK && member.stateAt > replies.newestOK {
+				replies.newestOK, replies.witness = member.stateAt, c.replicaName(i.addr)
 			}
 		}
 	})
-	// A shard that has switched, and only waits for the votes to be followed, is not down.
+	// A shard that the cluster has switched is not down, even if this Sentinel still needs votes to follow it.
 	down := slices.DeleteFunc(slices.Clone(rc.shards), func(m *master) bool { return !m.sdown || c.successor(m) != nil })
 	risks := c.promotionRisks(rc, down)
 	o.Unpolled = c.unpolled(rc, down)
 	for _, m := range rc.shards {
-		at, lost := &m.instance, m.odown
-		if m.sdown {
-			if r := c.successor(m); r != nil {
-				at, lost = &r.instance, false
-			}
-		}
-		s := cluster.Lookout{
-			Name: m.name, Master: c.sight(at), SilentAt: m.sdownSince - m.shortestSilence(), HeardAt: min(m.link.lastReply, rc.replacedAt(m.addr)), Lost: lost, Stranded: m.shard.stranded,
-			Promising: lost && c.someEligible(m) && !(m.election.long && m.election.pauseUntil > c.now.Mono),
-			// Nodes are asked at once, and one that says that all is well goes before others. For a second at most: it may not answer that.
-			Answered: answered > m.sdownSince && (owed > m.sdownSince || c.now.Mono >= m.sdownSince+time.Second),
-			Doubtful: c.doubtful(at), Unsafe: risks[m],
-		}
-		if at.sdown {
-			s.Unfit, s.Replaced = c.respondsUnfit(m), m.isReplaced()
-			s.CannotWrite = c.respondsWithDiskError(m)
-			s.NoReplica = !slices.ContainsFunc(m.replicas, func(r *replica) bool { return !r.sdown && r.role == replication.Replica })
-			s.NoneCurrent = !slices.ContainsFunc(m.replicas, (*replica).isCurrent)
-		}
-		if n := rc.nodeAt(m.addr); n != nil && s.Master == cluster.Silent {
-			s.Reached = n.IsUp()
-		}
-		owner := c.unreachableOwner(m)
-		if owner != nil && s.Master != cluster.Up {
-			s.Master = cluster.Silent
-			s.HeardAt = max(s.HeardAt, owner.link.lastReply)
-		}
-		if lost {
-			s.HeardAt = max(s.HeardAt, m.odownSince-m.shortestSilence()) // by others, if we were cut off ourselves
-		}
-		if r := m.findReplica(m.shard.told); r != nil && c.sight(&r.instance) == cluster.Silent {
-			s.OrderedAt = m.shard.toldAt
-		}
-		if k := slices.IndexFunc(m.replicas, m.hasUnprovenOwner); k >= 0 {
-			s.Taken = m.replicas[k].name
-		}
-		if good > m.sdownSince {
-			s.Witness = witness
-		}
-		s.Silent = s.Master == cluster.Silent || s.Doubtful
-		for _, r := range m.replicas {
-			s.Silent = s.Silent || c.sight(&r.instance) == cluster.Silent || c.doubtful(&r.instance)
-			s.Linked = s.Linked || (!r.sdown && c.mayBeStreaming(r))
+		s := c.shardOutlook(m)
+		s.Unsafe = risks[m]
+		// One reply of cluster_state:ok outweighs all others, so the decision waits for every node. It waits for at
+		// most a second, because a node may never reply.
+		isWaitOver := replies.oldest > m.sdownSince || c.now.Mono >= m.sdownSince+time.Second
+		s.Answered = replies.newest > m.sdownSince && isWaitOver
+		if replies.newestOK > m.sdownSince {
+			s.Witness = replies.witness
 		}
 		o.Shards = append(o.Shards, s)
 	}
 	slices.SortFunc(o.Shards, func(a, b cluster.Lookout) int { return strings.Compare(a.Name, b.Name) })
 	return o
+}
+
+// shardOutlook collects the part of the outlook that depends on one shard alone.
+func (c *Core) shardOutlook(m *master) cluster.Lookout {
+	rc, at, lost := m.shard.of, &m.instance, m.odown
+	if m.sdown {
+		if r := c.successor(m); r != nil {
+			at, lost = &r.instance, false // the cluster has already replaced m
+		}
+	}
+	// Other shards wait for a promising one, which must not last through the long pause after a failed attempt.
+	isBackingOff := m.election.long && m.election.pauseUntil > c.now.Mono
+	s := cluster.Lookout{
+		Name: m.name, Master: c.sight(at), SilentAt: m.sdownSince - m.shortestSilence(),
+		HeardAt: min(m.link.lastReply, rc.replacedAt(m.addr)), // replies of another node at its address do not count
+		Lost:    lost, Stranded: m.shard.stranded,
+		Promising: lost && c.someEligible(m) && !isBackingOff, Doubtful: c.doubtful(at),
+	}
+	if at.sdown {
+		s.Unfit, s.Replaced = c.respondsUnfit(m), m.isReplaced()
+		s.CannotWrite = c.respondsWithDiskError(m)
+		s.NoReplica = !slices.ContainsFunc(m.replicas, func(r *replica) bool { return !r.sdown && r.role == replication.Replica })
+		s.NoneCurrent = !slices.ContainsFunc(m.replicas, (*replica).isCurrent)
+	}
+	if n := rc.nodeAt(m.addr); n != nil && s.Master == cluster.Silent {
+		s.Reached = n.IsUp()
+	}
+	if owner := c.unreachableOwner(m); owner != nil && s.Master != cluster.Up {
+		s.Master = cluster.Silent
+		s.HeardAt = max(s.HeardAt, owner.link.lastReply)
+	}
+	if lost {
+		// If this Sentinel was isolated first, its peers were in contact with the master for longer.
+		s.HeardAt = max(s.HeardAt, m.odownSince-m.shortestSilence())
+	}
+	if r := m.findReplica(m.shard.told); r != nil && c.sight(&r.instance) == cluster.Silent {
+		s.OrderedAt = m.shard.toldAt // it may have taken over, and be serving
+	}
+	if k := slices.IndexFunc(m.replicas, m.hasUnprovenOwner); k >= 0 {
+		s.Taken = m.replicas[k].name
+	}
+	s.Silent = s.Master == cluster.Silent || s.Doubtful
+	for _, r := range m.replicas {
+		s.Silent = s.Silent || c.mayBeIsolated(&r.instance)
+		s.Linked = s.Linked || (!r.sdown && c.mayBeStreaming(r))
+	}
+	return s
 }

@@ -28,27 +28,27 @@ func (c *Core) ClusterOverviews(from, n int) []status.ClusterOverview {
 
 func (c *Core) clusterOverview(rc *redisCluster) status.ClusterOverview {
 	o := c.outlook(rc)
-	x := status.ClusterOverview{Name: rc.name, Failover: rc.proto.options.ClusterFailover, Shards: []string{}, Needed: len(rc.shards)/2 + 1, Hosts: c.clusterHosts(rc, o)}
+	overview := status.ClusterOverview{Name: rc.name, Failover: rc.proto.options.ClusterFailover, Shards: []string{}, Needed: len(rc.shards)/2 + 1, Hosts: c.clusterHosts(rc, o)}
 	for _, s := range o.Shards {
-		x.Shards = append(x.Shards, s.Name)
+		overview.Shards = append(overview.Shards, s.Name)
 		if s.Master == cluster.Up {
-			x.Up++
+			overview.Up++
 		}
 	}
 	rc.eachNode(func(i *instance) {
-		x.Nodes++
+		overview.Nodes++
 		if c.sight(i) == cluster.Up {
-			x.NodesUp++
+			overview.NodesUp++
 		}
 	})
 	if rc.view != nil {
-		x.Covered, x.Open = rc.view.Covered, len(rc.openSlots())
+		overview.Covered, overview.Open = rc.view.Covered, len(rc.openSlots())
 	}
-	x.State = cluster.Census{
-		View: rc.view, Masters: len(rc.shards), Up: x.Up, Refusing: len(rc.refusingMasters()), HasUnfitMaster: slices.ContainsFunc(rc.shards, c.onlyVotes),
+	overview.State = cluster.Census{
+		View: rc.view, Masters: len(rc.shards), Up: overview.Up, Refusing: len(rc.refusingMasters()), HasUnfitMaster: slices.ContainsFunc(rc.shards, c.onlyVotes),
 		HasFailover: slices.ContainsFunc(rc.shards, func(m *master) bool { return m.failover.state != stateNone }),
 	}.State()
-	return x
+	return overview
 }
 
 // mayInherit reports whether a replica that is up counts as one that could be promoted: nothing that it

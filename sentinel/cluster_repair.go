@@ -37,19 +37,21 @@ type tending struct {
 //
 // Rule: CL-50 to CL-55, CL-62, CL-63.
 func (c *Core) tend(rc *redisCluster) {
-	x := &rc.tending
-	switched := func(m *master) bool { return m.switched.at > x.calmSince }
+	upkeep, options := &rc.tending, &rc.proto.options
+	switched := func(m *master) bool { return m.switched.at > upkeep.calmSince }
 	switch epoch, calm := c.isCalm(rc); {
 	case !calm:
-		x.calmSince = never
-	// A switch may have been too short to be seen: another Sentinel has told of it, or the nodes have a new epoch.
-	case x.calmSince == never || epoch != x.epoch || slices.ContainsFunc(rc.shards, switched):
-		x.calmSince, x.epoch = c.now.Mono, epoch
+		upkeep.calmSince = never
+	// A switch between two polls shows only as a new epoch of the nodes, or in another Sentinel's hello.
+	case upkeep.calmSince == never || epoch != upkeep.epoch || slices.ContainsFunc(rc.shards, switched):
+		upkeep.calmSince, upkeep.epoch = c.now.Mono, epoch
 	}
-	// All know of it, and one of them does it.
+	// Every Sentinel tracks the faults, for its findings, but only one sends commands.
 	act := c.tends(rc)
 	c.mend(rc, act)
-	if act && rc.proto.options.ClusterRoles == "restore" && rc.proto.options.ClusterFailover != "watch" && x.calmSince != never && c.now.Mono-x.calmSince >= moveCalm {
+	restoresRoles := options.ClusterRoles == "restore" && options.ClusterFailover != "watch"
+	isSettled := upkeep.calmSince != never && c.now.Mono-upkeep.calmSince >= moveCalm
+	if act && restoresRoles && isSettled {
 		c.restoreRole(rc)
 	}
 }
@@ -79,11 +81,12 @@ func (c *Core) isCalm(rc *redisCluster) (epoch uint64, calm bool) {
 	}
 	calm = true
 	rc.eachNode(func(i *instance) {
-		x := rc.member(i.addr)
+		member := rc.member(i.addr)
 		if epoch == 0 {
-			epoch = x.state.CurrentEpoch
+			epoch = member.state.CurrentEpoch
 		}
-		calm = calm && !i.sdown && i.connected() && x.state.OK && x.state.CurrentEpoch == epoch && i.of.failover.state == stateNone && !c.inMaintenance(i.of)
+		isHealthy := i.isUpAndConnected() && member.state.OK && member.state.CurrentEpoch == epoch
+		calm = calm && isHealthy && i.of.failover.state == stateNone && !c.inMaintenance(i.of)
 	})
 	return epoch, calm
 }
@@ -128,26 +131,29 @@ func (c *Core) mend(rc *redisCluster, act bool) {
 	if rc.view == nil {
 		return
 	}
-	var first *instance // who can tell the others
+	var first *instance // the first healthy node, which receives CLUSTER MEET and spreads the address
 	rc.eachNode(func(i *instance) {
 		n := rc.nodeAt(i.addr)
-		if !i.sdown && i.connected() && n != nil && !n.Doubted && first == nil {
+		if first == nil && i.isUpAndConnected() && n != nil && !n.Doubted {
 			first = i
 		}
 	})
 	rc.eachNode(func(i *instance) {
-		x, command := rc.memberToChange(i.addr), c.remedy(rc, i, first)
+		member, command := rc.memberToChange(i.addr), c.remedy(rc, i, first)
 		if command == nil {
-			x.wrongSince = never
+			member.wrongSince = never
 			return
 		}
-		if x.wrongSince == never {
-			x.wrongSince = c.now.Mono
+		if member.wrongSince == never {
+			member.wrongSince = c.now.Mono
 		}
-		if !act || !rc.proto.options.ClusterRepair || c.now.Mono-x.wrongSince < strayFor || c.now.Mono-x.mendedAt < mendAgain || x.toldAt <= i.link.cmd.triedAt {
+		isDue := c.now.Mono-member.wrongSince >= strayFor && c.now.Mono-member.mendedAt >= mendAgain
+		// The node must have identified itself on this connection, or a reused IP could merge two clusters.
+		isIdentified := member.toldAt > i.link.cmd.triedAt
+		if !act || !rc.proto.options.ClusterRepair || !isDue || !isIdentified {
 			return
 		}
-		x.mendedAt = c.now.Mono
+		member.mendedAt = c.now.Mono
 		at := i
 		if command[1] == "MEET" {
 			at = first
@@ -161,7 +167,7 @@ func (c *Core) mend(rc *redisCluster, act bool) {
 // remedy is the command that would mend what is wrong with a node, nil if there is none.
 func (c *Core) remedy(rc *redisCluster, i, first *instance) []string {
 	n := rc.nodeAt(i.addr)
-	if n == nil || i.sdown || !i.connected() {
+	if n == nil || !i.isUpAndConnected() {
 		return nil
 	}
 	in := &i.info
@@ -207,7 +213,7 @@ func (c *Core) forgetNode(id ReqID, rc *redisCluster, node string, force bool) {
 	}
 	f := &forgetting{of: rc, id: id, node: node, asked: c.now.Mono, awaits: map[*instance]bool{}}
 	rc.eachNode(func(i *instance) {
-		if n := rc.nodeAt(i.addr); i.connected() && !i.sdown && n != nil && n.ID != node {
+		if n := rc.nodeAt(i.addr); i.isUpAndConnected() && n != nil && n.ID != node {
 			f.awaits[i] = true
 			c.sendNow(&i.link.cmd, pending{is: sendClusterForget, inst: i}, []string{i.link.word("CLUSTER"), "FORGET", node})
 		}
@@ -230,7 +236,8 @@ func (c *Core) checkForgetNode(rc *redisCluster, node string, force bool) error 
 	n := rc.view.Node(node)
 	request := cluster.ForgetRequest{Node: n, Force: force, IsBusy: rc.forgets != nil, IsDown: map[string]bool{}}
 	if at := rc.instanceAt(n.Addr); at != nil {
-		request.Responds = rc.nodeAt(n.Addr) == n && !at.sdown && at.connected()
+		// Another node may have its address by now.
+		request.Responds = rc.nodeAt(n.Addr) == n && at.isUpAndConnected()
 	}
 	for _, other := range rc.view.Nodes {
 		if at := rc.instanceAt(other.Addr); at != nil {

@@ -48,8 +48,8 @@ func (rc *redisCluster) matchShards() []*master {
 		byOwner[m.shard.owner] = m
 	}
 	matched, taken := make([]*master, len(rc.view.Shards)), make(map[*master]bool, len(rc.shards))
-	var rules [][]func(*master) bool // of each shard in open
-	var open []int
+	var open []int                   // the shards whose owner no master has
+	var rules [][]func(*master) bool // for each of those
 	for k := range matched {
 		s := &rc.view.Shards[k]
 		if matched[k] = byOwner[s.Owner]; matched[k] != nil {
@@ -60,9 +60,13 @@ func (rc *redisCluster) matchShards() []*master {
 	}
 	for rank := 0; len(open) > 0 && rank < len(rules[0]); rank++ {
 		for n, k := range open {
+			s := &rc.view.Shards[k]
 			for _, m := range rc.shards {
+				if matched[k] != nil || taken[m] || !rules[n][rank](m) {
+					continue
+				}
 				// A replica that was moved to another shard and promoted there does not take its former shard along.
-				if s := &rc.view.Shards[k]; matched[k] == nil && !taken[m] && rules[n][rank](m) && (m.shard.slots == nil || s.Overlaps(m.shard.slots)) {
+				if m.shard.slots == nil || s.Overlaps(m.shard.slots) {
 					matched[k], taken[m] = m, true
 				}
 			}
@@ -98,9 +102,14 @@ func (rc *redisCluster) ownsAt(a replication.Addr) bool {
 //
 // Rule: CL-4.
 func (rc *redisCluster) continues(s *cluster.Shard, m *master) bool {
+	if !rc.view.Owns(m.shard.owner) && s.Overlaps(m.shard.slots) {
+		return true // s has slots that m's owner has lost
+	}
+	if slices.ContainsFunc(m.shard.nodes, rc.view.Owns) {
+		return false // m continues under one of its own nodes
+	}
 	follows := func(id string) bool { return slices.Contains(s.Replicas, id) }
-	return !rc.view.Owns(m.shard.owner) && s.Overlaps(m.shard.slots) ||
-		!slices.ContainsFunc(m.shard.nodes, rc.view.Owns) && (m.name == rc.name+"/"+rc.label(s) || slices.ContainsFunc(m.shard.nodes, follows))
+	return m.name == rc.name+"/"+rc.label(s) || slices.ContainsFunc(m.shard.nodes, follows)
 }
 
 // addShard begins to watch a shard.
@@ -147,7 +156,8 @@ func (c *Core) arrangeNodes(m *master, s *cluster.Shard) {
 	for _, id := range m.shard.nodes {
 		n := rc.view.Node(id)
 		at := n.Addr
-		if rc.view.At(n.Addr) != n || at.Same(m.addr) || m.findReplica(at) != nil || len(m.replicas) >= maxReplicas {
+		hasAddress := rc.view.At(at) == n // false if it has none, or another node has taken it
+		if !hasAddress || at.Same(m.addr) || m.findReplica(at) != nil || len(m.replicas) >= maxReplicas {
 			continue
 		}
 		r := c.newReplica(m, at)
@@ -155,7 +165,7 @@ func (c *Core) arrangeNodes(m *master, s *cluster.Shard) {
 		c.event(event.Slave, &r.instance, "")
 	}
 	for _, r := range slices.Clone(m.replicas) {
-		if n := rc.view.At(r.addr.WithAlias("")); n == nil || c.isElsewhere(m, n) {
+		if n := rc.view.At(r.addr.WithAlias("")); n == nil || m.shard.isElsewhere(n) {
 			c.removeReplica(m, r)
 			for _, o := range m.replicas {
 				c.touch(&o.instance) // who publishes our hellos may be another
@@ -164,10 +174,10 @@ func (c *Core) arrangeNodes(m *master, s *cluster.Shard) {
 	}
 }
 
-// isElsewhere reports whether a node is of another shard than m's.
-func (c *Core) isElsewhere(m *master, n *cluster.Node) bool {
-	s := m.shard.of.view.ShardOf(n.ID)
-	return s != nil && s.Owner != m.shard.owner
+// isElsewhere reports whether n belongs to a different shard. A node that belongs to none does not count.
+func (s *shard) isElsewhere(n *cluster.Node) bool {
+	other := s.of.view.ShardOf(n.ID)
+	return other != nil && other.Owner != s.owner
 }
 
 // label is the name of a shard in its cluster: what an operator calls one of its nodes,
@@ -199,31 +209,21 @@ func (c *Core) nameShards(rc *redisCluster) {
 	if rc.view == nil || c.now.Mono-max(rc.changedAt, rc.openChangedAt) < settlePeriod || len(rc.openSlots()) > 0 {
 		return
 	}
-	names := map[*master]string{}
-	var todo []*master
-	for k, m := range rc.matchShards() {
+	masters := rc.matchShards()
+	var wanted []cluster.Rename
+	for k, m := range masters {
 		name := rc.name + "/" + rc.label(&rc.view.Shards[k])
-		if m != nil && m.name != name && m.failover.state == stateNone && !slices.ContainsFunc(todo, func(o *master) bool { return names[o] == name }) {
-			names[m], todo = name, append(todo, m)
+		if m != nil && m.name != name && m.failover.state == stateNone {
+			wanted = append(wanted, cluster.Rename{Shard: k, From: m.name, To: name, IsTaken: c.byName[name] != nil})
 		}
 	}
-	// Who keeps his name keeps others from it, and they theirs.
-	for before := -1; before != len(todo); {
-		before = len(todo)
-		todo = slices.DeleteFunc(todo, func(m *master) bool {
-			o := c.byName[names[m]]
-			if o != nil && names[o] == "" {
-				delete(names, m)
-				return true
-			}
-			return false
-		})
+	// All former names are released first, so that shards can swap names.
+	renames := cluster.FeasibleRenames(wanted)
+	for _, rename := range renames {
+		c.endName(masters[rename.Shard])
 	}
-	for _, m := range todo {
-		c.endName(m)
-	}
-	for _, m := range todo {
-		c.giveName(m, names[m])
+	for _, rename := range renames {
+		c.giveName(masters[rename.Shard], rename.To)
 	}
 }
 
@@ -233,19 +233,22 @@ func (c *Core) nameShards(rc *redisCluster) {
 // Rule: CL-8.
 func (c *Core) listen(rc *redisCluster) {
 	var chosen []*instance
-	choose := func(i *instance, besides bool) {
-		if len(chosen) < 2 && !i.sdown && !slices.Contains(chosen, i) && (len(chosen) == 0 || besides || chosen[0].addr.IP != i.addr.IP) {
+	choose := func(i *instance, allowSameHost bool) {
+		if len(chosen) == 2 || i.sdown || slices.Contains(chosen, i) {
+			return
+		}
+		if len(chosen) == 0 || allowSameHost || chosen[0].addr.IP != i.addr.IP {
 			chosen = append(chosen, i)
 		}
 	}
-	for _, besides := range []bool{false, true} {
-		// Who listens already goes on, if he is well.
+	for _, allowSameHost := range []bool{false, true} {
+		// Working subscriptions are preferred, which avoids reconnects.
 		rc.eachNode(func(i *instance) {
 			if i.link.dual && i.connected() {
-				choose(i, besides)
+				choose(i, allowSameHost)
 			}
 		})
-		rc.eachNode(func(i *instance) { choose(i, besides) })
+		rc.eachNode(func(i *instance) { choose(i, allowSameHost) })
 	}
 	rc.eachNode(func(i *instance) { c.setPubSub(i.link, slices.Contains(chosen, i)) })
 }
@@ -276,8 +279,11 @@ func (c *Core) onlyFollows(m *master) bool {
 //
 // Rule: CL-20.
 func (m *master) ownsShard(r *replica) bool {
-	n, x := m.shard.of.nodeAt(r.addr), m.shard.of.member(r.addr)
-	return n != nil && x.owns && x.toldAt > m.switched.at && n.ID == m.shard.owner && n.Owns() && m.isPassedBy(n) && min(r.infoAt, m.shard.of.viewAt) > m.switched.at && !m.mayHaveReplaced(r)
+	n, member := m.shard.of.nodeAt(r.addr), m.shard.of.member(r.addr)
+	// Reports from before the last switch could describe r as the owner that it was then.
+	isFresh := min(member.toldAt, r.infoAt, m.shard.of.viewAt) > m.switched.at
+	isOwnerInView := n != nil && n.ID == m.shard.owner && n.Owns()
+	return isFresh && member.owns && isOwnerInView && m.isPassedBy(n) && !m.mayHaveReplaced(r)
 }
 
 // mayHaveReplaced reports whether r may be a former owner that has started with us, and whose old table, in which
@@ -336,8 +342,8 @@ func (rc *redisCluster) nodeAt(a replication.Addr) *cluster.Node {
 
 // replacedAt is since when who answers at an address is of another cluster, or of none; farAway = it is not so.
 func (rc *redisCluster) replacedAt(a replication.Addr) time.Duration {
-	if x := rc.members[nodeAddr{a.IP, a.Port}]; x != nil {
-		return x.strangeSince
+	if member := rc.members[nodeAddr{a.IP, a.Port}]; member != nil {
+		return member.strangeSince
 	}
 	return farAway
 }
@@ -350,12 +356,17 @@ func (c *Core) noteStrangers(rc *redisCluster) {
 		return
 	}
 	rc.eachNode(func(i *instance) {
-		x := rc.members[nodeAddr{i.addr.IP, i.addr.Port}]
-		if x == nil || x.id == "" || rc.isOtherNode(i, x.id) == (x.strangeSince < farAway) {
+		member := rc.members[nodeAddr{i.addr.IP, i.addr.Port}]
+		if member == nil || member.id == "" {
 			return
 		}
-		if x.strangeSince = farAway; rc.isOtherNode(i, x.id) {
-			x.strangeSince = c.now.Mono
+		isOther, wasOther := rc.isOtherNode(i, member.id), member.strangeSince < farAway
+		if isOther == wasOther {
+			return
+		}
+		member.strangeSince = farAway
+		if isOther {
+			member.strangeSince = c.now.Mono
 		}
 		c.touch(i)
 	})
@@ -457,15 +468,14 @@ func (s *shard) isAstray(r *replica) bool {
 func (c *Core) nodeWentDown(i *instance) {
 	rc := i.of.shard.of
 	if n := rc.nodeAt(i.addr); n != nil && i.sdown {
-		rc.told.Silent(n.ID)
-	}
-	if i.kind == kindMaster && !i.sdown && slices.ContainsFunc(rc.shards, func(m *master) bool { return m.sdown }) {
-		rc.returnedAt = c.now.Mono // others may be about to
+		rc.told.Silent(n.ID) // its last report of itself no longer outranks those of other nodes
 	}
 	if i.kind == kindMaster {
 		rc.sweep.pollAll = true
 		if i.sdown {
 			rc.lastDownAt = c.now.Mono
+		} else if slices.ContainsFunc(rc.shards, func(m *master) bool { return m.sdown }) {
+			rc.returnedAt = c.now.Mono // the other masters may be about to return too
 		}
 	}
 	c.touchLost(rc)

@@ -113,11 +113,11 @@ func described(words ...any) resp.Value {
 func (c *Core) showCluster(rc *redisCluster) resp.Value {
 	o, epoch, full := c.clusterOverview(rc), int64(0), "yes"
 	rc.eachNode(func(i *instance) {
-		x := rc.member(i.addr)
+		member := rc.member(i.addr)
 		if c.sight(i) == cluster.Up {
-			epoch = max(epoch, int64(x.state.CurrentEpoch))
+			epoch = max(epoch, int64(member.state.CurrentEpoch))
 		}
-		if x.partial {
+		if member.partial {
 			full = "no"
 		}
 	})
@@ -161,12 +161,12 @@ func (c *Core) showShards(rc *redisCluster) resp.Value {
 		if n := rc.nodeAt(m.current()); n != nil {
 			epoch, slots = int64(n.Epoch), n.SlotCount()
 		}
-		what := "none"
+		decision := "none"
 		if m.sdown {
-			d := c.decide(m)
-			what = d.Because
+			decision = c.decide(m).Because
 		}
-		rows = append(rows, described("name", m.name, "master", c.replicaName(m.current()), "id", m.shard.owner, "slots", slots, "epoch", epoch, "replicas", len(m.replicas), "decision", what))
+		rows = append(rows, described("name", m.name, "master", c.replicaName(m.current()), "id", m.shard.owner,
+			"slots", slots, "epoch", epoch, "replicas", len(m.replicas), "decision", decision))
 	}
 	return resp.List(rows...)
 }

@@ -64,7 +64,8 @@ func (c *Core) touchLost(rc *redisCluster) {
 			c.touch(&m.node)
 		}
 	}
-	if s.replIDs = (replIDs{}); s.down > 0 {
+	s.replIDs = replIDs{}
+	if s.down > 0 {
 		s.replIDs = rc.collectReplIDs()
 	}
 	if s.pollAll || s.down != before {
@@ -82,7 +83,9 @@ func (c *Core) touchLost(rc *redisCluster) {
 // agree with it. It reports whether that was enough. When masters fail, all their replicas reply at the same time.
 func (c *Core) skimNodes(rc *redisCluster, i *instance, me cluster.Node, text string) bool {
 	n := rc.nodeAt(i.addr)
-	if c.now.Mono-rc.viewAt >= rc.sweepPeriod() || n == nil || n.ID != me.ID || me.Of == "" || !rc.view.Agrees(&me) {
+	isViewFresh := c.now.Mono-rc.viewAt < rc.sweepPeriod()
+	isKnownReplica := n != nil && n.ID == me.ID && me.Of != ""
+	if !isViewFresh || !isKnownReplica || !rc.view.Agrees(&me) {
 		return false
 	}
 	of, err := cluster.ParseLineOf(text, me.Of)
@@ -103,9 +106,11 @@ func (c *Core) touchOthers(m *master) {
 	}
 }
 
-// endStep marks the shared decider as outdated by whatever the next input brings.
+// endStep marks the shared decider as possibly outdated, because the next input may change the facts. A small cluster
+// discards it, since computing another is cheap.
 func (rc *redisCluster) endStep() {
-	if rc.sweep.reused = true; rc.sweepPeriod() == 0 {
+	rc.sweep.reused = true
+	if rc.sweepPeriod() == 0 {
 		rc.sweep.decider = nil
 	}
 }
@@ -118,7 +123,8 @@ func (c *Core) decider(rc *redisCluster) *cluster.Decider {
 	if !c.acting {
 		maxAge *= 20 // longer than the second between routine sweeps, in clusters where that matters
 	}
-	if s.decider != nil && (c.acting && !s.reused || c.now.Mono-s.decider.Now < maxAge) {
+	isFromThisStep := c.acting && !s.reused
+	if s.decider != nil && (isFromThisStep || c.now.Mono-s.decider.Now < maxAge) {
 		return s.decider
 	}
 	d := cluster.NewDecider(c.outlook(rc))

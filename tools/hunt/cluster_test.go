@@ -24,7 +24,7 @@ var clusterDefects = []defect{
 		{"sentinel/failover.go", "if m.shard != nil && !m.ownsShard(r) {", "if m.shard != nil {"},
 	}},
 	{name: "epochs are not raised after a rescue", transcript: "cluster-unheard-epoch.txt", shows: `0-5460 10.0.0.1:6381 .* [1-9]\d+ lost`, edits: []edit{
-		{"sentinel/cluster_order.go", "	if !x.waits() || ", "	if x.waits() || !x.waits() || "},
+		{"sentinel/cluster_order.go", "	if !bumps.waits() || ", "	if bumps.waits() || !bumps.waits() || "},
 	}},
 	{name: "a node that knows of no higher node is made to rise alone", transcript: "cluster-equal-epoch.txt", shows: `-failover-abort-`, edits: []edit{
 		{"sentinel/cluster_order.go", "if rc.member(r.addr).state.CurrentEpoch <= epoch {", "if false {"},
@@ -36,7 +36,7 @@ var clusterDefects = []defect{
 		{"sentinel/cluster_order.go", "rc.memberToChange(at.addr).raisedAt = c.now.Mono", ""},
 	}},
 	{name: "a node is made to rise before it has heard of the take-over", test: "TestEpochIsRaisedOnlyAfterTakeoverIsKnown", edits: []edit{
-		{"sentinel/cluster_order.go", "x.epoch = max(x.epoch, n.Epoch)", ""},
+		{"sentinel/cluster_order.go", "bumps.epoch = max(bumps.epoch, n.Epoch)", ""},
 	}},
 	{name: "an owner that was not known makes a new shard", test: "TestOwnerThatWasNotKnown", edits: []edit{
 		{"sentinel/cluster_shard.go", "return rc.continues(s, m) },", "return false },"},
@@ -82,18 +82,18 @@ var clusterDefects = []defect{
 		{"internal/rules/cluster/decide.go", "if o.firstUnsafe >= 0 {", "if false {"},
 	}},
 	{name: "the open slots of a dead master are forgotten", transcript: "cluster-open-slot-both.txt", shows: `BROKEN .* I-58: .*`, edits: []edit{
-		{"sentinel/cluster_hold.go", "if x == nil || len(x.open) == 0 {", "if x == nil || i.sdown {"},
+		{"sentinel/cluster_hold.go", "if member == nil || len(member.open) == 0 {", "if member == nil || i.sdown {"},
 	}},
 	{name: "imported keys are ignored", transcript: "cluster-open-slot-unseen.txt", shows: `BROKEN .* I-58: .*`, edits: []edit{
-		{"sentinel/cluster_hold.go", "grew := imports > 0 && imports != x.imports", "grew := false"},
+		{"sentinel/cluster_hold.go", "grew := imports > 0 && imports != member.imports", "grew := false"},
 	}},
 	{name: "rescue promotes a replica without evidence of its data", rule: "I-59", first: withHazards, edits: []edit{
 		{"internal/rules/bestcopy/table.go", "t.evidence(k, r.Copy)", "replication.HasData"},
 	}},
 	{name: "a late Sentinel trusts a replica with another shard's replication ID", ci: true, transcript: "cluster-moved-replica.txt", shows: `BROKEN .* I-59: .*`, edits: []edit{
-		{"sentinel/cluster_hold.go", "return seen && (m != r.of || ids.incomplete) &&", "return seen && m == r.of && ids.incomplete &&"},
+		{"sentinel/cluster_hold.go", "return seen && (m != r.of || ids.incomplete)", "return seen && m == r.of && ids.incomplete"},
 	}},
 	{name: "a moved replica takes its former shard along", test: "TestMovedReplicaIsPromotedInItsNewShard", edits: []edit{
-		{"sentinel/cluster_shard.go", "(m.shard.slots == nil || s.Overlaps(m.shard.slots))", "s != nil"},
+		{"sentinel/cluster_shard.go", "if m.shard.slots == nil || s.Overlaps(m.shard.slots) {", "if s != nil {"},
 	}},
 }
