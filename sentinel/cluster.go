@@ -17,80 +17,78 @@ import (
 	"gosentinel/sentinel/internal/problems"
 )
 
-// redisCluster is a Redis Cluster that is watched: what its nodes say of it, and the
-// master that stands for each of its shards. To all others a shard is a master of the
-// name `<cluster>/<label>`. It is a node: it asks, and goes on with what it has begun.
+// redisCluster is a monitored Redis Cluster: what its nodes report, and one master for each of its shards. The rest of
+// the core treats a shard as a master named `<cluster>/<label>`. A cluster has its own deadline, at which it queries
+// seeds and continues the work that concerns all shards.
 //
 // Rule: CL-1, CL-3, CL-4.
 type redisCluster struct {
 	place
 	name  string
 	seeds []conf.Endpoint
-	// proto is watched by nobody: it has the options of all shards, and what it takes to
-	// talk to a node that is of none.
+	// proto is a template and is not monitored. It holds the options that all shards share, and the connection
+	// settings for seeds, which belong to no shard.
 	proto  master
 	shards []*master
 
-	told      cluster.Map
-	view      *cluster.View // nil = nobody has answered yet
-	viewAt    time.Duration // when a node last told all of it; never
-	askedAt   time.Duration // … and was last asked to; never
-	changedAt time.Duration // since when what nodes say of it is not what it was
-	// returnedAt is when a master last came back while others were down.
-	returnedAt time.Duration
-	lastDownAt time.Duration // when a master last went down; never
-	// openChangedAt is when a node last reported other open slots than before.
-	openChangedAt time.Duration
+	told          cluster.Map   // the merged CLUSTER NODES replies, from which view is built
+	view          *cluster.View // nil until a node has sent a usable reply
+	viewAt        time.Duration // when the last complete CLUSTER NODES reply was accepted, or never
+	askedAt       time.Duration // when one was last requested from a reachable node, or never
+	changedAt     time.Duration // when the view or a node's CLUSTER INFO last changed, or never
+	returnedAt    time.Duration // when a master last came back while others were down
+	lastDownAt    time.Duration // when a master last went down, or never
+	openChangedAt time.Duration // when a node last reported a change in its open slots
 	members       map[nodeAddr]*member
-	complaints    problems.Set // about what nodes say of it
+	complaints    problems.Set // limits repeated log lines about unusable replies
 	sweep         sweeper
-	noAnswer      string // why no seed has told of it; "" = somebody has
+	noAnswer      string // why there is no view yet; "" once a reply was accepted
 
-	called   LinkID // the connection to a seed; 0 = there is none
-	calledIs replication.Addr
-	calledAt time.Duration
-	nextSeed int
-	wokenAt  time.Duration
+	called   LinkID           // the connection to a seed; 0 if there is none
+	calledIs replication.Addr // that seed's address
+	calledAt time.Duration    // when it was dialed
+	nextSeed int              // counts the attempts, so that the seeds take turns
+	wokenAt  time.Duration    // when act last did the periodic work, or never
 	raising  raising
 	tending  tending
-	forgets  *forgetting // nil = no node is being forgotten
+	forgets  *forgetting // the CLUSTER FORGET in progress, or nil
 }
 
-// nodeAddr is where a node is, however it is called.
+// nodeAddr identifies a node's address without its host name, so that all names for it share one member.
 type nodeAddr struct {
 	ip   string
 	port int
 }
 
-// member is what a node has said of its cluster, and what was done about it.
+// member is what the node at one address has reported, and when it was last sent each command. It is stored by
+// address because a switch replaces the instances of a shard. A time is never until its event has happened.
 type member struct {
-	id string // what it calls itself; "" = unknown
-	// strangeSince is since when that is the name of nobody in this cluster; farAway = it is not.
-	strangeSince time.Duration
-	state        cluster.Info
-	stateAt      time.Duration // never = nothing
-	timeout      time.Duration // its cluster-node-timeout; 0 = unknown
-	partial      bool          // it may serve though slots have no owner, as far as is known
-	settingsAt   time.Duration // when it was asked for these two; never
-	electedAt    time.Duration // when it was seen to have become a master; never
-	masterAt     time.Duration // when it was last seen to be one; never
-	raisedAt     time.Duration // when it was told to rise, as it or another had taken over under an old epoch; never
-	wrongSince   time.Duration // since when others cannot reach it, or it its master; never = they can
-	mendedAt     time.Duration // when that was last mended; never
-	askedAt      time.Duration // when it was last asked to tell of all nodes; never
-	toldAt       time.Duration // when it last did; never
-	owns         bool          // it had slots then
-	behind       bool          // it followed one that owned nothing, as far as it knew
+	id           string        // the node ID that it reports for itself; "" if unknown
+	strangeSince time.Duration // since when a different node than the expected one replies here; otherwise farAway
+	state        cluster.Info  // its last CLUSTER INFO
+	stateAt      time.Duration // when that arrived
+	timeout      time.Duration // its cluster-node-timeout; 0 if unknown
+	partial      bool          // it may serve while slots have no owner: it is not known to require full coverage
+	settingsAt   time.Duration // when those two settings were last requested
+	electedAt    time.Duration // when it was seen to become a master
+	masterAt     time.Duration // when this Sentinel last switched its shard to another master
+	raisedAt     time.Duration // when it last had a turn in confirmOwners
+	wrongSince   time.Duration // since when it has needed a repair (see remedy); never if it needs none
+	mendedAt     time.Duration // when the last repair command for it was sent
+	askedAt      time.Duration // when its list of nodes was last requested
+	toldAt       time.Duration // when it last sent that list
+	owns         bool          // it listed slots for itself there
+	behind       bool          // it listed its own master without slots, so it has missed a switch
 
 	masterSlots   []cluster.Range     // the slots that it listed for its master
 	open          []cluster.Migration // its open slots
-	selfAt        time.Duration       // when it last reported them; never
+	selfAt        time.Duration       // when it last reported them
 	imports       uint64              // keys that it has received through MIGRATE
-	importsAt     time.Duration       // when it last replied to that query; never
-	refusingSince time.Duration       // since when it has reported that it refuses queries; never = it does not
+	importsAt     time.Duration       // when it last reported that count
+	refusingSince time.Duration       // since when it has reported that it refuses queries; never if it serves
 	foreignReplID string              // its replication ID when it was found to have copied another node than the owner
 
-	migratesAtomically bool // according to its last CLUSTER INFO
+	migratesAtomically bool // its last CLUSTER INFO showed an atomic slot migration
 }
 
 // unheard is the state of a node that has reported nothing. It is assumed to serve without full coverage, because
@@ -101,39 +99,39 @@ var unheard = member{
 	mendedAt: never, askedAt: never, toldAt: never, selfAt: never, importsAt: never, refusingSince: never,
 }
 
-// shard is what makes a master that of a shard.
+// shard is the additional state of a master that represents a shard of a cluster.
 type shard struct {
 	of       *redisCluster
-	owner    string          // the id of the node that has its slots; "" = not known yet
-	nodes    []string        // the ids of all of its nodes …
-	slots    []cluster.Range // as of the last view that had the shard; nil = not known yet
-	known    []string        // … and those that the file has, sorted
-	goneAt   time.Duration
-	stranded bool // its master was lost while no majority of masters was up
-	// passed is the config epoch under which its slots were known to be owned when we last took another
-	// master for it. Who says later that it owns them under no higher one has not heard of the switch.
+	owner    string          // the ID of the node that owns its slots; "" until a view has shown it
+	nodes    []string        // the IDs of all its nodes
+	slots    []cluster.Range // as of the last view that had the shard; nil until then
+	known    []string        // the node IDs that are saved in the file, sorted
+	goneAt   time.Duration   // since when the view has lacked the shard; never if the view has it
+	stranded bool            // during this outage of its master, there was a time without a majority of masters
+	// passed is the cluster's config epoch for these slots at this Sentinel's last switch. A node that claims the slots
+	// without a higher epoch has missed that switch.
 	passed uint64
-	told   replication.Addr // the node that we have last told to take over without a vote, …
-	toldAt time.Duration    // … and when; it may have done so though it does not answer
-	held   bool             // there was something to wait for when it was last judged
-	freeAt time.Duration    // when that was over
+	told   replication.Addr // the node that was last sent TAKEOVER; it may have complied even if it did not reply
+	toldAt time.Duration    // when that was sent
+	held   bool             // the last decision in judgeShard was to wait
+	freeAt time.Duration    // when the last such wait ended
 
-	importedAt time.Duration // when a replica last reported newly imported keys; never
+	importedAt time.Duration // when a replica last reported newly imported keys, or never
 	holdLogged bool          // the current hold has been logged
 
 	ownerData replication.Process // the master's data when it last identified itself as the owner
 }
 
 const (
-	maxShards     = 500              // of one cluster (CL-4)
-	seedPatience  = 2 * time.Second  // for the answer of a seed
-	viewPeriod    = 10 * time.Second // how often somebody tells all of it, at least (CL-11)
-	shardGone     = 10 * time.Second // how long a shard must have had no slot to be none
-	settlePeriod  = time.Minute      // how long all must stay as it is for shards to be named anew (CL-5)
-	settingsEvery = time.Minute      // how often nodes are asked for their settings (CL-11)
+	maxShards     = 500              // per cluster (CL-4)
+	seedPatience  = 2 * time.Second  // the timeout for a seed's reply
+	viewPeriod    = 10 * time.Second // the period of routine CLUSTER NODES polls (CL-11)
+	shardGone     = 10 * time.Second // how long a shard must have no slots before it is removed
+	settlePeriod  = time.Minute      // how long the view must be stable before shards are renamed (CL-5)
+	settingsEvery = time.Minute      // the period of CONFIG GET polls (CL-11)
 )
 
-// addCluster begins to watch a cluster, as the file or a command describes it.
+// addCluster starts to monitor a cluster. Its shards are added when a node has described them.
 func (c *Core) addCluster(name string, seeds []conf.Endpoint, options conf.Options) *redisCluster {
 	rc := c.newCluster(name, seeds, options)
 	c.clusters = append(c.clusters, rc)
@@ -154,7 +152,8 @@ func (c *Core) newCluster(name string, seeds []conf.Endpoint, options conf.Optio
 	return rc
 }
 
-// loadCluster adds a cluster with the shards that the file knows.
+// loadCluster adds a cluster and its saved shards from the configuration. The saved node IDs let a restarted Sentinel
+// reject a seed that was reset or now belongs to another cluster.
 //
 // Rule: CL-10.
 func (c *Core) loadCluster(f *conf.Cluster) error {
@@ -170,7 +169,7 @@ func (c *Core) loadCluster(f *conf.Cluster) error {
 	return nil
 }
 
-// clusterNamed finds a cluster; nil if there is none.
+// clusterNamed returns nil if no cluster has that name.
 func (c *Core) clusterNamed(name string) *redisCluster {
 	k := slices.IndexFunc(c.clusters, func(rc *redisCluster) bool { return rc.name == name })
 	if k < 0 {
@@ -179,7 +178,7 @@ func (c *Core) clusterNamed(name string) *redisCluster {
 	return c.clusters[k]
 }
 
-// familyName is what operators set things of: a master, or the cluster of a shard.
+// familyName is the name under which operators configure m: that of its cluster if m is a shard, otherwise its own.
 func (m *master) familyName() string {
 	if m.shard != nil {
 		return m.shard.of.name
@@ -187,16 +186,16 @@ func (m *master) familyName() string {
 	return m.name
 }
 
-// shardOptions are those of the cluster, as one of its shards has them. Its nodes are told
-// no roles, so there is nothing to guard them from.
+// shardOptions returns the cluster's options for one shard. The guard against foreign role changes is off, because
+// the cluster assigns the roles. The labels concern the cluster as a whole.
 func (rc *redisCluster) shardOptions() conf.Options {
 	o := rc.proto.options.Clone()
 	o.GuardForeign, o.ClusterShards = false, nil
 	return o
 }
 
-// member is what the node at an address has said. It is a copy: any number may look at a
-// core at once, and none of them may change it.
+// member returns what the node at an address has reported. It returns a copy and creates no entry, because read-only
+// queries run concurrently and must not change the core.
 func (rc *redisCluster) member(a replication.Addr) member {
 	if member := rc.members[nodeAddr{a.IP, a.Port}]; member != nil {
 		return *member
@@ -204,7 +203,7 @@ func (rc *redisCluster) member(a replication.Addr) member {
 	return unheard
 }
 
-// memberToChange is the same for who has news of that node.
+// memberToChange returns the writable entry for an address, and creates it if necessary.
 func (rc *redisCluster) memberToChange(a replication.Addr) *member {
 	key := nodeAddr{a.IP, a.Port}
 	member := rc.members[key]
@@ -215,7 +214,7 @@ func (rc *redisCluster) memberToChange(a replication.Addr) *member {
 	return member
 }
 
-// forgetMembers forgets what was said at addresses where no node is any more.
+// forgetMembers drops the entries of addresses that belong to no shard any more.
 func (rc *redisCluster) forgetMembers() {
 	known := map[nodeAddr]bool{}
 	rc.eachNode(func(i *instance) { known[nodeAddr{i.addr.IP, i.addr.Port}] = true })
@@ -232,6 +231,8 @@ func (rc *redisCluster) eachNode(f func(i *instance)) {
 	}
 }
 
+// act runs a pending sweep and, once per period, the work that concerns the whole cluster. TILT suspends that work,
+// because it relies on timers.
 func (rc *redisCluster) act(c *Core) {
 	if c.now.Mono >= rc.sweepDue() {
 		c.touchLost(rc)
@@ -259,7 +260,7 @@ func (rc *redisCluster) due(*Core) time.Duration {
 	return min(rc.wokenAt+rc.period(), rc.sweepDue())
 }
 
-// period is how often it has something to do.
+// period is the interval of the periodic work. It is short while epochs are being raised, one node per period.
 func (rc *redisCluster) period() time.Duration {
 	if rc.raising.waits() {
 		return tickEvery
@@ -267,8 +268,8 @@ func (rc *redisCluster) period() time.Duration {
 	return time.Second
 }
 
-// callSeed asks a node that is of no shard yet for the cluster, one after the other, as
-// long as nobody else tells of it.
+// callSeed sends CLUSTER NODES to the next seed if the cluster has no shards yet, or if their nodes have stopped
+// replying, for example because all addresses have changed. It also times out the previous query.
 //
 // Rule: CL-3.
 func (c *Core) callSeed(rc *redisCluster) {
@@ -288,8 +289,8 @@ func (c *Core) callSeed(rc *redisCluster) {
 	if !ok || at.IP == "" {
 		return // its name is being looked up
 	}
-	at = c.names.Rotate(at, round)
-	c.renewLookup(seed.Host)
+	at = c.names.Rotate(at, round) // a name with several IPs gets another one in each round
+	c.renewLookup(seed.Host)       // the nodes may have moved
 	rc.called, rc.calledIs, rc.calledAt = c.callAside(&rc.proto.instance, at, "-cmd", Dial{Timeout: seedPatience}), at, now
 	c.calls[rc.called] = rc
 	c.emitNow(&Send{Link: rc.called, Tag: makeTag(rc.called, 1), Cmds: [][]string{{rc.proto.rename("CLUSTER"), "NODES"}}})
@@ -302,7 +303,7 @@ func (c *Core) endCall(rc *redisCluster) {
 	c.touch(rc)
 }
 
-// callFailed takes why a seed has said nothing.
+// callFailed ends the query of a seed that has not replied, and reports the reason.
 func (c *Core) callFailed(rc *redisCluster, why string) {
 	c.endCall(rc)
 	c.recordUnusableTopology(rc, rc.calledIs, why)
@@ -320,20 +321,21 @@ func (c *Core) recordUnusableTopology(rc *redisCluster, at replication.Addr, why
 	}
 }
 
-// seedAnswer takes what a seed says.
+// seedAnswer handles a seed's CLUSTER NODES reply, and closes the connection, which serves only that query.
 func (c *Core) seedAnswer(rc *redisCluster, v resp.Value) {
 	c.emitNow(Hangup{Link: rc.called})
 	c.endCall(rc)
 	c.hearNodes(rc, nil, v)
 }
 
-// askNode asks a node, behind its INFO, for what it knows of the cluster: how it does if
-// that matters now, who is in it if that has changed, or may have.
+// askNode follows an INFO to a node with the cluster queries that are due. CLUSTER NODES replies are large, so that
+// query goes only to nodes whose own report is needed, and to one more node when the view needs a refresh.
 //
 // Rule: CL-11.
 func (c *Core) askNode(i *instance) {
 	rc, now, cn := i.of.shard.of, c.now.Mono, &i.link.cmd
 	member, word := rc.memberToChange(i.addr), i.link.word("CLUSTER")
+	// A replica's CLUSTER INFO is urgent only during an outage and while epochs are being raised.
 	if i.kind == kindMaster || now-member.stateAt >= viewPeriod || rc.troubled() || rc.raising.waits() {
 		c.sendNow(cn, pending{is: sendClusterInfo, inst: i}, []string{word, "INFO"})
 	}
@@ -391,7 +393,7 @@ func (rc *redisCluster) isNext(i *instance) bool {
 	})
 }
 
-// nodeReply takes the answer of a node to one of those.
+// nodeReply dispatches a node's reply to a cluster query or command.
 func (c *Core) nodeReply(i *instance, is sendKind, v resp.Value) {
 	if i.of.shard == nil {
 		return
@@ -420,7 +422,7 @@ func (c *Core) nodeReply(i *instance, is sendKind, v resp.Value) {
 	}
 }
 
-// hearState takes a reply of CLUSTER INFO.
+// hearState records a CLUSTER INFO reply. Any change in it prompts a refresh of the view.
 func (c *Core) hearState(rc *redisCluster, member *member, v resp.Value) {
 	state, ok := cluster.ParseInfo(v.Str)
 	if !ok {
@@ -445,8 +447,8 @@ func (c *Core) hearState(rc *redisCluster, member *member, v resp.Value) {
 	}
 }
 
-// hearSettings takes a reply of CONFIG GET. Who may not be asked is thought to serve on
-// without full coverage.
+// hearSettings records a CONFIG GET reply. A node that denies the command is assumed to serve without full coverage,
+// because that is the setting under which a takeover is more dangerous.
 //
 // Rule: CL-11, CL-33.
 func (member *member) hearSettings(v resp.Value) {
@@ -462,7 +464,8 @@ func (member *member) hearSettings(v resp.Value) {
 	}
 }
 
-// hearNodes takes a reply of CLUSTER NODES, of a node i or, if that is nil, of a seed.
+// hearNodes merges a CLUSTER NODES reply into the view and updates the shards. The sender is i, or a seed if i is nil.
+// A reply from outside the cluster is not merged, but can show that another node has taken a known address.
 //
 // Rule: CL-3, CL-12.
 func (c *Core) hearNodes(rc *redisCluster, i *instance, v resp.Value) {
@@ -492,8 +495,8 @@ func (c *Core) hearNodes(rc *redisCluster, i *instance, v resp.Value) {
 		c.recordUnusableTopology(rc, at, why)
 		rc.noteWord(i, nodes, c.now.Mono)
 		c.noteStrangers(rc)
-		// A replica that was reset says truly that it has no slots. A master may have been reset by
-		// mistake: its shard is not to vanish for that.
+		// A replica that was reset owns no slots, whatever the other nodes report, because they do not learn of a
+		// reset. A master may have been reset by mistake, which must not remove its shard.
 		if len(nodes) == 0 || i == nil || i.kind == kindMaster || !rc.told.Left(nodes, c.now.Mono) {
 			return
 		}
@@ -534,18 +537,18 @@ func (rc *redisCluster) noteWord(i *instance, nodes []cluster.Node, now time.Dur
 	return hasChanged || before.toldAt <= max(i.link.cmd.triedAt, i.of.sdownSince)
 }
 
-// viewAnew makes the view of a cluster of which something else is known now.
+// viewAnew rebuilds the view after the merged reports have changed.
 func (c *Core) viewAnew(rc *redisCluster) {
 	rc.view = rc.told.View()
 	rc.changedAt = c.now.Mono
 }
 
-// removeCluster forgets a cluster and its shards.
+// removeCluster stops monitoring a cluster and its shards.
 func (c *Core) removeCluster(rc *redisCluster) {
 	if f := rc.forgets; f != nil {
 		rc.forgets = nil
 		c.drop(f)
-		c.refuse(f.id, textNoCluster) // who asked for it is waiting
+		c.refuse(f.id, textNoCluster) // its client is still waiting for a reply
 	}
 	for _, m := range slices.Clone(rc.shards) {
 		c.removeShard(m)
@@ -558,7 +561,7 @@ func (c *Core) removeCluster(rc *redisCluster) {
 	c.clusters = slices.DeleteFunc(c.clusters, func(other *redisCluster) bool { return other == rc })
 }
 
-// removeShard forgets a shard that has no slots any more.
+// removeShard stops monitoring a shard that has lost all its slots, or whose cluster is being removed.
 func (c *Core) removeShard(m *master) {
 	rc := m.shard.of
 	invariant.That(slices.Contains(rc.shards, m), "CL-4", "cannot remove unknown shard %s", m.name)
@@ -566,8 +569,8 @@ func (c *Core) removeShard(m *master) {
 	c.removeMaster(m)
 }
 
-// mentioned is the master that a hello is about; nil if that is unknown. Sentinels may have different labels for a
-// shard for a while, so the address counts for more than the name.
+// mentioned returns the master that a hello is about, or nil if that is unknown or ambiguous. Sentinels may have
+// different labels for a shard for a while, so the address outranks the name.
 //
 // Rule: CL-9.
 func (c *Core) mentioned(h *hello.Message) *master {

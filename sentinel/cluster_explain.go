@@ -8,8 +8,8 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// explainCluster tells of each shard of a cluster how it does, in one sentence, and what
-// the loss of each host would mean. As JSON it is the explanations of all shards.
+// explainCluster replies to SENTINEL EXPLAIN for a cluster. The text has one sentence for each shard and the effect of
+// losing each host. The JSON form is the list of the shards' explanations.
 //
 // Rule: CL-83, K-2.19.
 func (c *Core) explainCluster(id ReqID, rc *redisCluster, asJSON bool) {
@@ -19,7 +19,7 @@ func (c *Core) explainCluster(id ReqID, rc *redisCluster, asJSON bool) {
 		for k, name := range overview.Shards {
 			all[k], _ = c.Explanation(name)
 		}
-		text, _ := escape.Marshal(all) // it holds nothing that has no form
+		text, _ := escape.Marshal(all) // the type has no value that JSON cannot encode
 		c.reply(id, resp.Str(string(text)))
 		return
 	}
@@ -34,7 +34,8 @@ func (c *Core) explainCluster(id ReqID, rc *redisCluster, asJSON bool) {
 	c.reply(id, resp.Str(e.Text()))
 }
 
-// cluster tells what is done for a shard rests on: how the other masters are.
+// cluster explains the state of the cluster's masters, because it determines whether a shard may be failed over.
+// It returns nil for a master that is not a shard.
 //
 // Rule: CL-83.
 func (e explainer) cluster() []status.Reason {

@@ -32,6 +32,7 @@ func (c *Core) findShard(m *master, found *diagnose.List) {
 	}
 }
 
+// shardRef collects the names that a finding needs to advise a command for the shard.
 func (c *Core) shardRef(m *master) diagnose.ShardRef {
 	at := m.currentInstance()
 	ref := diagnose.ShardRef{Cluster: m.shard.of.name, Master: c.subject(at), IsSupervised: m.hasSupervisedServer()}
@@ -41,7 +42,7 @@ func (c *Core) shardRef(m *master) diagnose.ShardRef {
 	return ref
 }
 
-// findClusterWide looks at a cluster as a whole.
+// findClusterWide adds the findings about a cluster as a whole. The cluster must have a shard.
 func (c *Core) findClusterWide(rc *redisCluster, found *diagnose.List) {
 	options := &rc.proto.options
 	facts := diagnose.Cluster{
@@ -51,6 +52,7 @@ func (c *Core) findClusterWide(rc *redisCluster, found *diagnose.List) {
 	if rc.view != nil {
 		facts.Migrations = c.migrations(rc)
 	}
+	// Brief disagreements are normal while the cluster bus spreads a change.
 	hasLasted := func(since time.Duration) bool { return since != never && c.now.Mono-since >= strayFor }
 	rc.eachNode(func(at *instance) {
 		if hasLasted(rc.member(at.addr).wrongSince) {
@@ -85,7 +87,7 @@ func (c *Core) placedShard(m *master) diagnose.PlacedShard {
 	return diagnose.PlacedShard{Name: m.name, Host: c.hostOf(m.currentInstance())}
 }
 
-// busPort is where a node listens for the others, as far as is known.
+// busPort returns a node's cluster bus port, or the default for its client port if the view lacks the node.
 func (rc *redisCluster) busPort(i *instance) int {
 	if n := rc.nodeAt(i.addr); n != nil {
 		return n.BusPort()
@@ -93,7 +95,8 @@ func (rc *redisCluster) busPort(i *instance) int {
 	return i.addr.Port + cluster.BusAbove
 }
 
-// findUnknown looks at a cluster of which there may be no shard yet to tell of.
+// findUnknown adds the finding for a cluster that no node has described yet. Such a cluster may have no shard, so
+// findShard cannot report it.
 //
 // Rule: CL-82.
 func (c *Core) findUnknown(rc *redisCluster, found *diagnose.List) {

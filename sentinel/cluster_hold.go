@@ -43,6 +43,7 @@ func (c *Core) pollMigrations(i *instance, askedNodes bool) {
 		return
 	}
 	period := rc.pollPeriod(len(rc.shards))
+	// A master is exempt from the budget during a migration, and until it has reported after an SDOWN or an import.
 	if len(member.open) > 0 || member.selfAt <= max(rc.lastDownAt, i.of.shard.importedAt) {
 		period = min(period, 10*rc.sweepPeriod())
 	}
@@ -52,7 +53,7 @@ func (c *Core) pollMigrations(i *instance, askedNodes bool) {
 }
 
 // hearSelf handles a CLUSTER NODES reply that was requested for the node's own line. The other lines are read only if
-// that line contradicts the view.
+// that line contradicts the view. If the node is the shard's owner, its data set is recorded for copiedOtherNode.
 func (c *Core) hearSelf(rc *redisCluster, i *instance, v resp.Value) {
 	me, open, err := cluster.ParseSelf(v.Str)
 	if n := rc.nodeAt(i.addr); err != nil || n == nil || n.ID != me.ID || !slices.Equal(n.Slots, me.Slots) {
@@ -72,7 +73,7 @@ func (c *Core) noteOpenSlots(rc *redisCluster, i *instance, open []cluster.Migra
 	if changed {
 		rc.openChangedAt = c.now.Mono
 	}
-	awaited := member.selfAt <= rc.lastDownAt
+	awaited := member.selfAt <= rc.lastDownAt // promotions wait for the first report after a master's SDOWN
 	member.open, member.selfAt = open, c.now.Mono
 	if rc.troubled() && (changed || awaited) {
 		c.touchLost(rc)
@@ -132,8 +133,8 @@ func (rc *redisCluster) openSlots() (slots []int) {
 	return slices.Compact(slots)
 }
 
-// promotionRisks says, for each shard whose master is down, why promoting a replica could lose or fork keys that the
-// master still has. Shards without such a risk map to nil.
+// promotionRisks returns, for the shards whose master is down, why promoting a replica could lose or fork keys that
+// the master still has. The result is nil for a shard without such a risk.
 //
 // Rule: CL-41 to CL-43.
 func (c *Core) promotionRisks(rc *redisCluster, down []*master) map[*master]*cluster.Risk {
@@ -178,6 +179,7 @@ func (c *Core) slotMismatch(m *master) *cluster.Risk {
 	rc := m.shard.of
 	for _, r := range m.replicas {
 		n, member := rc.nodeAt(r.addr), rc.member(r.addr)
+		// Only a recent report of a reachable replica of the owner counts. isAstray rejects the replicas that are behind.
 		if n == nil || n.Of != m.shard.owner || r.sdown || member.behind || member.toldAt <= m.sdownSince {
 			continue
 		}
@@ -194,7 +196,8 @@ func (c *Core) slotMismatch(m *master) *cluster.Risk {
 func (c *Core) staleReplicas(m *master) *cluster.Risk {
 	var why *cluster.Risk
 	d := c.automaticDecision(m)
-	// D-8 times the wait only if it has rejected every replica itself.
+	// With wait-for-best-copy, the operator accepts the best remaining copy after that time. Package bestcopy enforces
+	// the wait only if it has rejected every replica itself, so it is checked here for a replica that it accepts.
 	isWaitOver := d.Basis != bestcopy.Current || c.now.Mono-m.sdownSince >= m.bestCopyWait()
 	if d.Action == bestcopy.Promote && m.options.WaitForBestCopy.Set && isWaitOver {
 		return nil
@@ -232,6 +235,7 @@ type replIDs struct {
 	incomplete bool               // no node of some shard has reported one
 }
 
+// collectReplIDs indexes the shards by replication ID, so that mayHoldOtherShard need not scan the cluster per replica.
 func (rc *redisCluster) collectReplIDs() replIDs {
 	ids := replIDs{shards: map[string]*master{}}
 	reported := map[*master]bool{}
@@ -270,7 +274,7 @@ func (s *shard) mayHoldOtherShard(r *replica) bool {
 	return seen && (m != r.of || ids.incomplete)
 }
 
-// unpolled names a reachable node that may know of a risk and has not been heard since a master went down; "" if there
+// unpolled names a reachable node that may know of a risk and has not reported since a master went down; "" if there
 // is none. Any surviving master can be the other end of a migration that began after the last routine poll.
 //
 // Rule: CL-41, CL-42.
@@ -301,7 +305,7 @@ func (c *Core) unpolled(rc *redisCluster, down []*master) string {
 	return ""
 }
 
-// logHold logs when the automatic promotion for m is put on hold because it could lose data.
+// logHold logs, once per hold, that the automatic promotion for m waits because it could lose data.
 //
 // Rule: CL-85.
 func (c *Core) logHold(m *master, d cluster.Decision) {

@@ -9,7 +9,8 @@ import (
 
 // This file reports slot migrations, and keeps planned switchovers away from them.
 
-// refuseDuringMigration returns the migration that forbids a switchover of m now, or nil.
+// refuseDuringMigration returns the migration that forbids a switchover of m now, or nil. Redis replicas do not
+// inherit open slots, so the new master would not know of the migration.
 //
 // Rule: CL-40.
 func (c *Core) refuseDuringMigration(m *master) (why *cluster.SwitchoverRefusal) {

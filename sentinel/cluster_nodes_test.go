@@ -14,14 +14,14 @@ import (
 	"gosentinel/replication"
 )
 
-// hears has the core hear what a node says of its cluster, nobody's in particular.
+// hears delivers a CLUSTER NODES reply to the core, as if from a seed.
 func (r *rig) hears(nodes string) {
 	r.t.Helper()
 	r.c.hearNodes(r.c.clusters[0], nil, resp.Str(nodes))
 	r.c.finish()
 }
 
-// The name of a seed is looked up each time it is called: nodes may have moved.
+// A seed's name is resolved again for each query, because nodes may have moved.
 //
 // Rule: CL-3, CL-62, R-10.
 func TestSeedsAreLookedUpAgain(t *testing.T) {
@@ -45,8 +45,8 @@ func TestSeedsAreLookedUpAgain(t *testing.T) {
 	require.Contains(t, r.c.clusters[0].noAnswer, "timed out")
 }
 
-// A cluster may be one node, which does not know its own address. One that is asked before
-// the cluster is made knows of no slots, and may get another name then.
+// A cluster may be a single node, which does not know its own address. A node that is queried before the cluster is
+// created lists no slots, and may get another ID afterwards.
 //
 // Rule: CL-3.
 func TestFirstNodeOfACluster(t *testing.T) {
@@ -126,8 +126,8 @@ func TestNodesCalledByTheirNames(t *testing.T) {
 	require.Len(t, r.c.moves(rc), 1)
 }
 
-// Who is to be forgotten must be gone: another one may answer at its address by now, and one
-// without slots is no replica of ours.
+// Only a node that is gone may be forgotten. Another node may reply at its address by now, and a master without slots
+// is not a monitored replica.
 //
 // Rule: CL-60.
 func TestWhoIsForgotten(t *testing.T) {
@@ -142,7 +142,7 @@ func TestWhoIsForgotten(t *testing.T) {
 	require.Equal(t, "ERR Node "+nodeID(8)+" is running and would rejoin the cluster. Stop it or run CLUSTER RESET on it first", refusal(8, false))
 	require.Empty(t, refusal(8, true), "it may just have died")
 	r.hears(strings.Replace(nodesText(1), "10.0.0.4:6379@16379 slave", ":0@0 slave,fail,noaddr", 1) + nodeID(9) + " 10.0.0.4:6379@16379 slave " + nodeID(1) + " 0 0 1 connected\n")
-	require.Empty(t, refusal(4, true), "it has no address, and is listed all the same")
+	require.Empty(t, refusal(4, true), "it has no address, but is still listed")
 	require.Equal(t, "-ERR No cluster node is reachable", r.line("SENTINEL", "CLUSTER", "drx", "FORGET", nodeID(4), "FORCE"))
 }
 
@@ -158,8 +158,7 @@ func TestFailoverOfAShardByHand(t *testing.T) {
 	require.Equal(t, "-NOQUORUM", r.line("SENTINEL", "FAILOVER", "drx/0", "COORDINATED")[:9])
 }
 
-// A node that joins a shard and takes it over between two of our looks is no new shard: clients go on
-// finding it by the name that they know.
+// A node that joins a shard and takes it over between two polls is not a new shard: clients still find it by its name.
 //
 // Rule: CL-4.
 func TestOwnerThatWasNotKnown(t *testing.T) {

@@ -14,23 +14,22 @@ import (
 	"gosentinel/sentinel/internal/refusal"
 )
 
-// What is sent to nodes of a cluster that is watched. A replica is told to have itself
-// elected, or to take over; slots, epochs and who follows whom are the cluster's.
+// This file sends commands to the nodes of a cluster. A replica is ordered to start an election or to take over, and
+// epochs are raised afterwards. The cluster itself assigns the slots and repoints the other nodes.
 //
 // Rule: CL-21, CL-35.
 
-// handoverTry is how long a master that hands over may take: the server gives up after
-// five seconds.
+// handoverTry is how long the leader waits for an election in the cluster. The server aborts it after five seconds.
 const handoverTry = 5500 * time.Millisecond
 
 // shardAttempt is the part of a failover that only a shard of a cluster has.
 type shardAttempt struct {
-	tookOver     bool // a node was told to take over without a vote of its cluster (CL-35)
-	switchesNode bool // the master of a shard is up, and hands over itself (CL-40)
+	tookOver     bool // the order was TAKEOVER, which needs no votes in the cluster (CL-35)
+	switchesNode bool // the order was a switchover, which the running master coordinates (CL-40)
 }
 
-// orderNode tells the chosen node to take over, and reports whether it has: by now the
-// cluster may help itself.
+// orderNode sends CLUSTER FAILOVER to the selected replica r, and reports whether it did. Otherwise it has aborted the
+// attempt: the conditions are checked again here, because they may have changed during the Sentinels' election.
 //
 // Rule: CL-30, CL-35, CL-40.
 func (c *Core) orderNode(m *master, r *replica) bool {
@@ -39,6 +38,7 @@ func (c *Core) orderNode(m *master, r *replica) bool {
 	var d cluster.Decision
 	cmd := []string{m.rename("CLUSTER"), "FAILOVER"}
 	switch {
+	// A switchover is the command without an option, for which d.Act stays Wait.
 	case f.kind.isManual() && (!m.sdown || f.want.lossless):
 		// The migration may have begun since the poll by which the request was accepted.
 		why := c.refuseDuringMigration(m)
@@ -84,7 +84,8 @@ func (c *Core) orderNode(m *master, r *replica) bool {
 	return true
 }
 
-// withdrawOrder ends the connection on which a node has not answered an order, so that this cannot reach it later.
+// withdrawOrder closes the connection if r has not replied to an order. A delayed order could otherwise arrive after
+// another replica was promoted.
 //
 // Rule: CL-35.
 func (c *Core) withdrawOrder(r *replica) {
@@ -93,14 +94,14 @@ func (c *Core) withdrawOrder(r *replica) {
 	}
 }
 
-// awaitsNode reports whether the master of a shard has been asked to hand over: meanwhile it
-// holds back what is published there, and all that follows on the same connection.
+// awaitsNode reports whether a switchover of a shard is in progress. Meanwhile its master pauses PUBLISH, and with it
+// every later command on the same connection.
 func (f *failover) awaitsNode() bool { return f.switchesNode && f.state == stateWaitPromotion }
 
-// refuseHandover is why a master that is up cannot hand over to r now, or nil. Redis 7.0 counts
-// the votes of a node's last election for the next one, if that comes within four node-timeouts;
-// and masters vote for nobody whom they take for a master still. In both cases writes would stand
-// still for five seconds, or be lost.
+// refuseHandover returns why the running master m cannot switch over to r now, or nil. Besides a slot migration, a
+// recent role change of r forbids it. Redis 7.0 counts the votes of a node's last election toward its next one within
+// four node timeouts, and masters do not vote for a node that they still list as a master. Writes would then be lost,
+// or stall for five seconds.
 //
 // Rule: CL-40. docs/spec/redis/cluster-facts.md, 3.1 and 3.2.
 func (c *Core) refuseHandover(m *master, r *replica) refusal.Reason {
@@ -120,18 +121,19 @@ func (c *Core) refuseHandover(m *master, r *replica) refusal.Reason {
 	return refusal.RecentlyDemoted{Replica: r.name, Wait: left}
 }
 
-// nodeChanged takes that a node has another role than before.
+// nodeChanged handles a node's new role. It records an election for refuseHandover, and polls the node because the
+// owner of the slots may have changed.
 func (c *Core) nodeChanged(i *instance, role replication.Role) {
-	// A master that is seen for the first time has been one for who knows how long.
+	// A master that is seen for the first time may have been elected long ago.
 	if member := i.of.shard.of.memberToChange(i.addr); role == replication.Master && (i.kind == kindReplica || member.masterAt != never) {
 		member.electedAt = c.now.Mono
 	}
-	c.askAnew(i) // who owns its slots now?
+	c.askAnew(i)
 	c.touchOthers(i.of)
 }
 
-// confirmOwners has nodes rise that have taken over under an epoch which is no newer than that of their
-// dead master: others would go on taking that for the owner, for ever. Redis 7.0 elects so by old votes.
+// confirmOwners raises the epoch of each node that has taken over without a higher epoch than its failed master's.
+// The other nodes would otherwise reject its claim permanently. Redis 7.0 can elect a node that way, with old votes.
 //
 // Rule: CL-35. docs/spec/redis/cluster-facts.md, 3.1.
 func (c *Core) confirmOwners(rc *redisCluster) {
@@ -139,6 +141,7 @@ func (c *Core) confirmOwners(rc *redisCluster) {
 		return
 	}
 	for _, m := range rc.shards {
+		// One Sentinel is enough: the one that runs the failover, or else the best-ranked one.
 		if !m.sdown || m.failover.state == stateNone && c.rank(m) > 0 {
 			continue
 		}
@@ -148,7 +151,7 @@ func (c *Core) confirmOwners(rc *redisCluster) {
 			}
 			rc.memberToChange(r.addr).raisedAt = c.now.Mono
 			c.confirmOwner(m, r, rc.nodeAt(r.addr).Epoch)
-			// It serves: another one in its place would lose what it has taken.
+			// r already accepts writes, which another candidate would discard, so the attempt waits longer for it.
 			if f := &m.failover; m.hasOrdered(r) && f.promoted == r && c.now.Mono-m.shard.toldAt < raisePatience {
 				f.restartPromotionWait(c.now.Mono)
 				c.touch(&m.node)
@@ -157,7 +160,8 @@ func (c *Core) confirmOwners(rc *redisCluster) {
 	}
 }
 
-// hasUnprovenOwner reports whether r, which answers, has taken the place of m under an epoch that does not prove it.
+// hasUnprovenOwner reports whether the reachable node r has taken over from m with an epoch that is too low for the
+// other nodes to accept its claim.
 //
 // Rule: CL-35.
 func (m *master) hasUnprovenOwner(r *replica) bool {
@@ -176,14 +180,15 @@ func (m *master) hasUnprovenOwner(r *replica) bool {
 	return m.hasOrdered(r) || r.wasOurs
 }
 
-// hasOrdered reports whether we have told r to take over in this outage of m.
+// hasOrdered reports whether this Sentinel has sent r a TAKEOVER during the current outage of m.
 func (m *master) hasOrdered(r *replica) bool {
 	return r.addr.Same(m.shard.told) && m.shard.toldAt > m.sdownSince
 }
 
-// confirmOwner has r rise. It does so only if it knows of somebody above it, so that another node may have to
-// rise first: a replica, which claims nothing by that, or a master with slots of its own. They take turns, since r
-// may not hear some of them.
+// confirmOwner sends one CLUSTER BUMPEPOCH toward raising r above epoch, its present one. That command has an effect
+// only on a node that knows of a higher epoch than its own, so another node may have to be raised first. That must be
+// a replica, which claims nothing, or a master whose slots are undisputed. They take turns, because r may be unable
+// to reach some of them.
 func (c *Core) confirmOwner(m *master, r *replica, epoch uint64) {
 	rc, at := m.shard.of, &r.instance
 	if rc.member(r.addr).state.CurrentEpoch <= epoch {
@@ -202,37 +207,37 @@ func (c *Core) confirmOwner(m *master, r *replica, epoch uint64) {
 		})
 		rc.memberToChange(at.addr).raisedAt = c.now.Mono
 	}
-	c.askAnew(&r.instance) // what it knows of then
+	c.askAnew(&r.instance) // to learn which epoch it knows afterwards
 	c.logLine(event.LevelWarning, "Shard '"+m.name+"': CLUSTER BUMPEPOCH to "+c.replicaName(at.addr)+": "+r.name+" took over with an outdated epoch")
 	c.sendNow(&at.link.cmd, pending{is: sendClusterRaise, inst: at}, []string{at.link.word("CLUSTER"), "BUMPEPOCH"})
 }
 
-// orderPause is how long an attempt waits after one that failed: masters vote once in two
-// node-timeouts for the replicas of one of them, so that earlier none could be elected.
+// orderPause is the pause after a failed attempt. A master votes for the replicas of a failed master only once in two
+// node timeouts, so an earlier attempt could not win.
 func (c *Core) orderPause(rc *redisCluster) time.Duration {
 	return 2*c.outlook(rc).Timeout() + time.Second
 }
 
-// A node that takes over rises by one above what it has heard. An old master whose epoch
-// was raised unheard would come back with as much, and take its slots back, with old data.
-// So when all is taken over that can be, each node rises once more, those that were masters
-// before first.
+// raising is the state of the epoch bumps that follow takeovers. A takeover's epoch is one above the highest that its
+// node knows. A former master whose epoch rose unnoticed could return with an equal one and reclaim its slots with old
+// data. After the last takeover, the other masters and then the promoted nodes therefore get CLUSTER BUMPEPOCH in turn.
 //
 // Rule: CL-37.
 type raising struct {
-	taken []replication.Addr // those that have taken over by our order, and have not risen
-	todo  []replication.Addr
-	epoch uint64        // that the last one rose to
-	since time.Duration // when it was told to
+	taken []replication.Addr // the nodes that have taken over by this Sentinel's order
+	todo  []replication.Addr // the nodes still to be raised, in order; nil until that is planned
+	epoch uint64             // the epoch that the next node must know of first
+	since time.Duration      // when the wait for that began
 }
 
-// waits reports whether something is left to do.
+// waits reports whether epochs remain to be raised.
 func (bumps *raising) waits() bool { return len(bumps.taken) > 0 }
 
-// raisePatience is how long a node may take to hear of the epoch of another.
+// raisePatience is how long a node may take to learn of another node's epoch.
 const raisePatience = 5 * time.Second
 
-// tookOver notes that a replica of m has taken over by our order.
+// tookOver schedules the epoch bumps if r was promoted by TAKEOVER. Bumps that are in progress start over, so that r
+// is included.
 func (c *Core) tookOver(m *master, r *replica) {
 	if m.shard == nil || !m.failover.tookOver {
 		return
@@ -253,7 +258,7 @@ func (c *Core) raiseEpochs(rc *redisCluster) {
 	}
 	if bumps.todo == nil {
 		bumps.todo, bumps.epoch, bumps.since = rc.toRaise(c), 0, c.now.Mono
-		// The first one has to know of the take-overs, or it only draws level with them.
+		// The first node must know the epochs of the takeovers, or it would only draw level with them.
 		for _, a := range bumps.taken {
 			if n := rc.nodeAt(a); n != nil {
 				bumps.epoch = max(bumps.epoch, n.Epoch)
@@ -269,7 +274,7 @@ func (c *Core) raiseEpochs(rc *redisCluster) {
 		bumps.todo = bumps.todo[1:]
 		return
 	}
-	// Behind another it only rises above him if it knows of him.
+	// A node rises above the previous one only if it knows that one's epoch.
 	if rc.member(i.addr).state.CurrentEpoch < bumps.epoch && c.now.Mono-bumps.since < raisePatience {
 		c.askAnew(i)
 		return
@@ -296,7 +301,7 @@ func (rc *redisCluster) toRaise(c *Core) (todo []replication.Addr) {
 	return append(todo, rc.raising.taken...)
 }
 
-// instanceAt finds a node by its address; nil if it is of no shard.
+// instanceAt returns the monitored node at an address, or nil if no shard has one there.
 func (rc *redisCluster) instanceAt(a replication.Addr) (found *instance) {
 	rc.eachNode(func(i *instance) {
 		if i.addr.Same(a) {
@@ -306,7 +311,7 @@ func (rc *redisCluster) instanceAt(a replication.Addr) (found *instance) {
 	return found
 }
 
-// raisedEpoch takes the answer, `BUMPED 12` or `STILL 12`.
+// raisedEpoch handles the reply to CLUSTER BUMPEPOCH, `BUMPED 12` or `STILL 12`. The next node must learn that epoch.
 func (c *Core) raisedEpoch(rc *redisCluster, v resp.Value) {
 	word, number, _ := strings.Cut(v.Str, " ")
 	epoch, err := strconv.ParseUint(number, 10, 64)

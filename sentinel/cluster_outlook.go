@@ -9,17 +9,18 @@ import (
 	"gosentinel/replication"
 )
 
-// sight is how we see a node.
+// sight classifies a node for the takeover decision. An Up node votes in the cluster's elections. A Dead one has no
+// process, so it cannot accept writes. A Silent one may still be serving behind a network partition.
 func (c *Core) sight(i *instance) cluster.Sight {
 	l := i.link
 	switch {
 	case !i.sdown:
 		return cluster.Up
 	case i.kind == kindMaster && i.of.hasOtherNode():
-		return cluster.Dead
+		return cluster.Dead // another process has its address
 	case i.kind == kindMaster && c.onlyVotes(i.of):
 		return cluster.Up
-	// One refusal is of its process, and holds until the next attempt.
+	// A refused connection shows that no process listens. That evidence lasts until the next attempt is overdue.
 	case l.cmd.state != connUp && l.refusedAt != never && c.now.Mono-l.refusedAt <= 2*c.params.PingPeriod+tickEvery:
 		return cluster.Dead
 	}

@@ -13,8 +13,7 @@ import (
 // Rule: CL-6.
 func (c *Core) HasCluster(name string) bool { return c.clusterNamed(name) != nil }
 
-// ClusterOverviews gives some clusters in figures: at most n, from the one at an index on.
-// It changes nothing.
+// ClusterOverviews returns the monitoring data of at most n clusters, starting at the index from. It is read-only.
 //
 // Rule: O-7, CL-84.
 func (c *Core) ClusterOverviews(from, n int) []status.ClusterOverview {
@@ -51,8 +50,8 @@ func (c *Core) clusterOverview(rc *redisCluster) status.ClusterOverview {
 	return overview
 }
 
-// mayInherit reports whether a replica that is up counts as one that could be promoted: nothing that it
-// has told since it is connected speaks against that.
+// mayInherit reports whether a replica that is up counts as promotable when the loss of a host is assessed. Only a
+// report on its current connection counts against it, so that a reconnect raises no false alarm.
 func (c *Core) mayInherit(r *replica) bool {
 	return !r.connected() || r.infoAt <= r.link.cmd.triedAt || c.decision(r.of).of(r).Rejection == ""
 }

@@ -17,23 +17,23 @@ import (
 	"gosentinel/sentinel/internal/problems"
 )
 
-// What keeps a cluster well, where operators have asked for it: masters go back to where
-// they belong, nodes are told of addresses that have moved, dead ones are forgotten.
+// This file has the upkeep that an operator enables or requests: moving masters back to their preferred nodes,
+// repairing outdated addresses, and removing dead nodes.
 
 const (
-	moveCalm  = time.Minute      // how long all must have been well before a master is moved (CL-52)
-	strayFor  = 10 * time.Second // how long something must be wrong to be mended (CL-62, CL-63)
-	mendAgain = 30 * time.Second
+	moveCalm  = time.Minute      // how long the cluster must be stable before a master is moved (CL-52)
+	strayFor  = 10 * time.Second // how long a fault must last before it is reported or repaired (CL-62, CL-63)
+	mendAgain = 30 * time.Second // the least time between two repairs of one node
 )
 
-// tending is what has been done for a cluster lately.
+// tending is the state that paces the restoration of roles.
 type tending struct {
-	calmSince time.Duration // never = something is wrong
-	epoch     uint64        // of the cluster since then
+	calmSince time.Duration // since when the cluster has been stable; never if it is not
+	epoch     uint64        // the cluster's current epoch during that time
 	moves     cluster.MovePacer
 }
 
-// tend does what is due for a cluster that is well, or nearly.
+// tend tracks how long the cluster has been stable, repairs addresses, and restores roles after a stable minute.
 //
 // Rule: CL-50 to CL-55, CL-62, CL-63.
 func (c *Core) tend(rc *redisCluster) {
@@ -56,8 +56,8 @@ func (c *Core) tend(rc *redisCluster) {
 	}
 }
 
-// tends reports whether it is us who look after a cluster: of all Sentinels of ours that answer that with
-// the smallest run id. Ranks are for elections, and leave out who takes the master for up.
+// tends reports whether this Sentinel does the cluster's upkeep: it has the smallest run ID of the responsive
+// gosentinel processes. Election ranks cannot decide that, because they omit Sentinels that see the master up.
 //
 // Rule: CL-53.
 func (c *Core) tends(rc *redisCluster) bool {
@@ -71,8 +71,8 @@ func (c *Core) tends(rc *redisCluster) bool {
 	return len(rc.shards) > 0
 }
 
-// isCalm reports whether all nodes are up, have one view of the cluster, and nothing is
-// under way in it; and the epoch that they agree on.
+// isCalm reports whether the cluster is stable, and if so, its current epoch. All slots must be assigned and closed,
+// all nodes must be up and report cluster_state:ok with one epoch, and no shard may be in a failover or maintenance.
 //
 // Rule: CL-52.
 func (c *Core) isCalm(rc *redisCluster) (epoch uint64, calm bool) {
@@ -91,8 +91,8 @@ func (c *Core) isCalm(rc *redisCluster) (epoch uint64, calm bool) {
 	return epoch, calm
 }
 
-// restoreRole has the next master that is not where it belongs hand over, by a failover as
-// by request: no acknowledged write is lost.
+// restoreRole starts a switchover for the first master that is not on its preferred node. It uses the path of a manual
+// failover, which loses no acknowledged write.
 //
 // Rule: CL-50, CL-53, CL-54.
 func (c *Core) restoreRole(rc *redisCluster) {
@@ -112,19 +112,19 @@ func (c *Core) restoreRole(rc *redisCluster) {
 	}
 	want := failoverRequest{to: m.replicas[k].addr}
 	if c.failoverRefusal(m, &want) != nil {
-		return // nothing was tried: it may be possible in a second
+		return // this does not count as an attempt, because the refusal may end in a second
 	}
 	if !pacer.TryStart(now, m.name, moves[0]) {
 		return
 	}
 	what := fmt.Sprintf("Moving the master of '%s' from %s to %s to restore its placement", m.name, moves[0].From, moves[0].To)
 	c.logCoded(event.LevelNotice, event.Event{Code: event.LogRoleRestore, Master: m.name, Instance: moves[0].To}, what)
-	c.openReport(m, outage.CauseFailback) // start would give the cause "manual", although no client has asked
+	c.openReport(m, outage.CauseFailback) // startManual would record the cause "manual", although no client requested this
 	c.startManual(m, want)
 }
 
-// mend tells nodes where others are that have moved. Only nodes of this cluster are told of
-// each other. What is wrong is noted even if we are not to act.
+// mend records which nodes are affected by an outdated address. If act is set and cluster-repair is on, it also sends
+// the command that repairs a lasting fault.
 //
 // Rule: CL-62, CL-63.
 func (c *Core) mend(rc *redisCluster, act bool) {
@@ -164,7 +164,8 @@ func (c *Core) mend(rc *redisCluster, act bool) {
 	})
 }
 
-// remedy is the command that would mend what is wrong with a node, nil if there is none.
+// remedy returns the command that repairs an outdated address concerning i, or nil. CLUSTER MEET is meant for the
+// healthy node first, and CLUSTER REPLICATE for i itself.
 func (c *Core) remedy(rc *redisCluster, i, first *instance) []string {
 	n := rc.nodeAt(i.addr)
 	if n == nil || !i.isUpAndConnected() {
@@ -172,13 +173,14 @@ func (c *Core) remedy(rc *redisCluster, i, first *instance) []string {
 	}
 	in := &i.info
 	switch of := rc.view.Node(n.Of); {
+	// It replies here but other nodes suspect it, so they probably have its former address.
 	case n.Doubted && first != nil && first != i:
 		command := []string{"CLUSTER", "MEET", i.addr.IP, itoa(i.addr.Port)}
 		if n.BusPort() != i.addr.Port+cluster.BusAbove {
 			command = append(command, itoa(n.BusPort()))
 		}
 		return command
-	// It dials an address where its master was.
+	// It still dials its master's former address. Naming the same master again makes it use the new one.
 	case of != nil && in.Role == replication.Replica && !in.LinkUp && !i.reportsToFollow(of.Addr):
 		if at := rc.instanceAt(of.Addr); at != nil && !at.sdown {
 			return []string{"CLUSTER", "REPLICATE", n.Of}
@@ -187,23 +189,24 @@ func (c *Core) remedy(rc *redisCluster, i, first *instance) []string {
 	return nil
 }
 
-// forgetting is a CLUSTER FORGET that nodes have been told. It is a node: it ends by itself.
+// forgetting is an operator's request to forget a node, while the nodes' replies to CLUSTER FORGET are collected.
+// It has its own deadline, so that the operator gets a reply even if a node sends none.
 type forgetting struct {
 	place
 	of      *redisCluster
 	id      ReqID
-	node    string
-	asked   time.Duration
-	awaits  map[*instance]bool
-	failed  []string
-	because string // what the last of them answered
+	node    string             // the ID to forget
+	asked   time.Duration      // when the commands were sent
+	awaits  map[*instance]bool // the nodes that have not replied
+	failed  []string           // the addresses of the nodes that still list it
+	because string             // the last error reply, with a leading ": "
 }
 
 // forgetPatience is how long the reply to the operator waits for all nodes.
 const forgetPatience = 2 * time.Second
 
-// forgetNode has all nodes forget one that is gone for good. One that is alive, or that
-// somebody out of reach still knows, would come back.
+// forgetNode sends CLUSTER FORGET to all other reachable nodes concurrently, because any node that still lists the
+// removed one would reintroduce it. forgetting.act replies to the client.
 //
 // Rule: CL-60.
 func (c *Core) forgetNode(id ReqID, rc *redisCluster, node string, force bool) {
@@ -248,7 +251,7 @@ func (c *Core) checkForgetNode(rc *redisCluster, node string, force bool) error 
 	return rc.view.CheckForget(&request)
 }
 
-// forgotten takes the answer of one node.
+// forgotten handles one node's reply to CLUSTER FORGET. "Unknown node" is a success, because the node does not list it.
 func (c *Core) forgotten(i *instance, v resp.Value) {
 	f := i.of.shard.of.forgets
 	if f == nil || !f.awaits[i] {
@@ -263,6 +266,8 @@ func (c *Core) forgotten(i *instance, v resp.Value) {
 
 func (f *forgetting) due(*Core) time.Duration { return f.asked + forgetPatience }
 
+// act replies to the client once all nodes have replied or the time is up. The node leaves this Sentinel's view only if
+// all of them have forgotten it.
 func (f *forgetting) act(c *Core) {
 	if len(f.awaits) > 0 && c.now.Mono < f.due(c) {
 		return

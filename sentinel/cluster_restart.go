@@ -15,7 +15,8 @@ func (c *Core) respondsWithDiskError(m *master) bool {
 	return m.sdown && m.link.failure.RejectsWrites() && m.connected() && isRecent
 }
 
-// respondsUnfit reports whether m is SDOWN for its data alone. The unfit mark outlasts a second failure.
+// respondsUnfit reports whether m is SDOWN only because it has lost data. The unfit mark alone does not show that,
+// because it remains if the server then stops responding.
 func (c *Core) respondsUnfit(m *master) bool {
 	return m.copies.unfit && m.reportedOnThisConnection() && m.link.silence(c) <= m.downAfter
 }
@@ -48,7 +49,8 @@ func (m *master) hasOtherNode() bool {
 	return m.shard.of.replacedAt(m.addr) < farAway && m.ownerHasStayed()
 }
 
-// isReplaced reports whether this Sentinel or the cluster has found that.
+// isReplaced reports whether another node has the owner's address, according to this Sentinel or to the cluster's flag
+// noaddr. Redis never marks such a master as failed, so the cluster would not replace it.
 func (m *master) isReplaced() bool {
 	if m.hasOtherNode() {
 		return true
@@ -73,12 +75,12 @@ func (r *replica) copiedOtherNode() bool {
 		// The replication ID that the owner gave its replicas is unknown.
 		return r.info.Empty || r.info.ReplID == m.info.ReplID
 	}
-	// The other node's ID is no guide: it changes when that node restarts, or when the owner returns.
+	// The other node's ID is not compared, because it changes when that node restarts or the owner returns.
 	return r.info.ReplID != owner.ReplID && r.info.ReplID2 != owner.ReplID
 }
 
-// noteForeignCopy remembers such a copy until r has synchronized with the owner. An owner that returns
-// with its directory would otherwise look older than that copy, and be replaced by it.
+// noteForeignCopy remembers that r has copied another node than the owner, until r has synchronized with the owner.
+// An owner that returns with its data files would otherwise look older than that copy, and be replaced by it.
 func (r *replica) noteForeignCopy() {
 	m := r.of
 	member := m.shard.of.memberToChange(r.addr)

@@ -8,8 +8,8 @@ import (
 	"gosentinel/sentinel/internal/cmdargs"
 )
 
-// optionsOrRefuse is what SENTINEL SET changes: a master, or what stands for the options of all
-// shards of a cluster; nil after the error was answered.
+// optionsOrRefuse returns the target of SENTINEL SET: a master, or a cluster and the template of its shards' options.
+// It replies with an error and returns nil for an unknown name, and for a shard, which has no options of its own.
 //
 // Rule: CL-2, CL-6.
 func (c *Core) optionsOrRefuse(in Request) (m *master, rc *redisCluster) {
@@ -23,15 +23,15 @@ func (c *Core) optionsOrRefuse(in Request) (m *master, rc *redisCluster) {
 	return m, nil
 }
 
-// nameTaken reports whether a master or a cluster may not have a name, as another has it, or
-// one of its shards may.
+// nameTaken reports whether a master or a cluster has this name. All names that start with `<cluster>/` are taken too,
+// because they are reserved for that cluster's shards.
 func (c *Core) nameTaken(name string) bool {
 	of, _, _ := strings.Cut(name, "/")
 	return c.byName[name] != nil || c.clusterNamed(name) != nil || c.clusterNamed(of) != nil
 }
 
-// mastersOrRefuse are the masters that a name stands for: one, all of a cluster, or all there are
-// for `*`; false after the error was answered.
+// mastersOrRefuse returns the masters that a command names: one master, all shards of a cluster, or all masters for
+// `*`. For an unknown name it replies with an error and returns false.
 //
 // Rule: CL-6.
 func (c *Core) mastersOrRefuse(in Request) (masters []*master, known bool) {
@@ -48,7 +48,8 @@ func (c *Core) mastersOrRefuse(in Request) (masters []*master, known bool) {
 	return nil, false
 }
 
-// pointless says what is wrong with an option of a cluster that only masters have, or "".
+// pointless returns the error reply if an option does not apply to the target of SENTINEL SET, or "". The target is
+// the cluster rc, or a plain master if rc is nil.
 //
 // Rule: CL-2.
 func pointless(o cmdargs.Option, rc *redisCluster) string {

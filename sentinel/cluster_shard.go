@@ -9,9 +9,8 @@ import (
 	"gosentinel/sentinel/event"
 )
 
-// arrange has the masters of the core be what the shards of the cluster are. Who owns the
-// slots is never taken from here: a shard that has switched is followed by an election, as
-// all Sentinels have to agree on what clients are told.
+// arrange adds, updates and removes masters so that they match the shards of the view. It never changes a master's
+// address: a switch in the cluster is followed through an election, so that all Sentinels report the same master.
 //
 // Rule: CL-4, CL-20.
 func (c *Core) arrange(rc *redisCluster) {
@@ -38,7 +37,7 @@ func (c *Core) arrange(rc *redisCluster) {
 	}
 }
 
-// matchShards returns the master that stands for each shard of the view, or nil. Stronger evidence is applied to all
+// matchShards returns the master that represents each shard of the view, or nil. Stronger evidence is applied to all
 // shards first, because a replica that was moved can make one master look like two shards.
 //
 // Rule: CL-4.
@@ -75,18 +74,18 @@ func (rc *redisCluster) matchShards() []*master {
 	return matched
 }
 
-// matchRules recognise the master of a shard whose owner has changed, the strongest first.
+// matchRules returns the tests that recognize the master of a shard whose owner has changed, the strongest first.
 func (rc *redisCluster) matchRules(s *cluster.Shard) []func(*master) bool {
 	owner, name := rc.view.Node(s.Owner), rc.name+"/"+rc.label(s)
 	return []func(m *master) bool{
-		// After a start no owner is known, and a node that was of no shard for a moment may have taken over since.
+		// The owner has m's address. m's recorded owner has no slots, or is unknown, as it is after a start.
 		func(m *master) bool { return !rc.view.Owns(m.shard.owner) && owner.Addr.Same(m.addr) },
 		// The name outranks the saved list of nodes, because replicas may have moved while this Sentinel was down.
 		func(m *master) bool { return m.shard.owner == "" && m.name == name && !rc.ownsAt(m.addr) },
-		func(m *master) bool { return slices.Contains(m.shard.nodes, s.Owner) }, // it has switched
-		func(m *master) bool {
-			return !rc.view.Owns(m.shard.owner) && m.findReplica(owner.Addr) != nil
-		},
+		// The owner is a known node of the shard, as after an ordinary switch.
+		func(m *master) bool { return slices.Contains(m.shard.nodes, s.Owner) },
+		// The owner has a replica's address. Its ID can be missing if it briefly belonged to no shard.
+		func(m *master) bool { return !rc.view.Owns(m.shard.owner) && m.findReplica(owner.Addr) != nil },
 		func(m *master) bool { return rc.continues(s, m) },
 	}
 }
@@ -97,8 +96,8 @@ func (rc *redisCluster) ownsAt(a replication.Addr) bool {
 	return n != nil && rc.view.Owns(n.ID)
 }
 
-// continues reports whether s is the shard of m under an owner that was not known as one of its nodes: m's owner has
-// no slots any more, and s has some of them, or m's name, or one of its nodes.
+// continues reports whether s is m's shard under an owner that was not known as one of its nodes. A node can join and
+// take over between two polls, and clients must still find the shard under its name.
 //
 // Rule: CL-4.
 func (rc *redisCluster) continues(s *cluster.Shard, m *master) bool {
@@ -112,13 +111,13 @@ func (rc *redisCluster) continues(s *cluster.Shard, m *master) bool {
 	return m.name == rc.name+"/"+rc.label(s) || slices.ContainsFunc(m.shard.nodes, follows)
 }
 
-// addShard begins to watch a shard.
+// addShard starts to monitor a shard. It returns nil at the limit of shards, or if it has no address or free name.
 func (c *Core) addShard(rc *redisCluster, s *cluster.Shard) *master {
 	at := rc.view.Node(s.Owner).Addr
 	if len(rc.shards) >= maxShards || at.Port == 0 {
 		return nil
 	}
-	// Till that of another is free it is called by its owner.
+	// While another shard has its label, it is named after its owner's ID.
 	name, isFree := "", false
 	for _, label := range []string{rc.label(s), s.Owner[:8], s.Owner} {
 		if name = rc.name + "/" + label; c.byName[name] == nil {
@@ -137,7 +136,8 @@ func (c *Core) addShard(rc *redisCluster, s *cluster.Shard) *master {
 	return m
 }
 
-// arrangeNodes has m have the nodes that are of its shard, and no others.
+// arrangeNodes records the owner, nodes and slots of s in m, and adds and removes replicas to match. The replicas stay
+// unchanged during a failover, which refers to them.
 //
 // Rule: CL-4.
 func (c *Core) arrangeNodes(m *master, s *cluster.Shard) {
@@ -145,10 +145,10 @@ func (c *Core) arrangeNodes(m *master, s *cluster.Shard) {
 	m.shard.slots = slices.Clone(s.Slots)
 	rc := m.shard.of
 	if m.failover.state != stateNone {
-		rc.changedAt = c.now.Mono // to be looked at again when that is over
+		rc.changedAt = c.now.Mono // causes another poll, so that they are updated afterwards
 		return
 	}
-	// Not while a switch may be near, which would wait for that write.
+	// The node IDs are not saved while the master is down, because a failover would have to wait for that write.
 	if nodes := slices.Sorted(slices.Values(m.shard.nodes)); !m.sdown && !slices.Equal(m.shard.known, nodes) {
 		m.shard.known = nodes
 		c.changeMaster(m)
@@ -168,7 +168,7 @@ func (c *Core) arrangeNodes(m *master, s *cluster.Shard) {
 		if n := rc.view.At(r.addr.WithAlias("")); n == nil || m.shard.isElsewhere(n) {
 			c.removeReplica(m, r)
 			for _, o := range m.replicas {
-				c.touch(&o.instance) // who publishes our hellos may be another
+				c.touch(&o.instance) // another replica may have to carry the hellos now
 			}
 		}
 	}
@@ -180,8 +180,8 @@ func (s *shard) isElsewhere(n *cluster.Node) bool {
 	return other != nil && other.Owner != s.owner
 }
 
-// label is the name of a shard in its cluster: what an operator calls one of its nodes,
-// else its lowest slot.
+// label returns a shard's name within its cluster: that of the first cluster-shard line that matches one of its nodes,
+// or else its lowest slot.
 //
 // Rule: CL-5.
 func (rc *redisCluster) label(s *cluster.Shard) string {
@@ -196,13 +196,14 @@ func (rc *redisCluster) label(s *cluster.Shard) string {
 	return itoa(s.Slots[0].First)
 }
 
-// isCalled reports whether an operator means n by a host and a port, its IP or the name that it announces.
+// isCalled reports whether the configured host:port names n, by its IP or by the host name that it announces.
 func isCalled(n *cluster.Node, where string) bool {
-	return equalFold(where, replication.Join(n.Addr.IP, n.Addr.Port)) || n.Name != "" && equalFold(where, replication.Join(n.Name, n.Addr.Port))
+	return equalFold(where, replication.Join(n.Addr.IP, n.Addr.Port)) ||
+		n.Name != "" && equalFold(where, replication.Join(n.Name, n.Addr.Port))
 }
 
-// nameShards gives shards the names that are theirs by now, when all has been quiet for
-// long: who moves slots does not want to see names move.
+// nameShards renames the shards whose label has changed. It waits until the cluster has been stable for a while,
+// because a shard's lowest slot can change many times during a resharding.
 //
 // Rule: CL-5.
 func (c *Core) nameShards(rc *redisCluster) {
@@ -227,8 +228,8 @@ func (c *Core) nameShards(rc *redisCluster) {
 	}
 }
 
-// listen has two nodes on different hosts tell us what other Sentinels publish: the
-// cluster carries each hello to all of its nodes.
+// listen subscribes to hellos on only two nodes, on different hosts if possible. The cluster delivers each PUBLISH to
+// all nodes, so more subscriptions would only multiply the traffic.
 //
 // Rule: CL-8.
 func (c *Core) listen(rc *redisCluster) {
@@ -253,8 +254,8 @@ func (c *Core) listen(rc *redisCluster) {
 	rc.eachNode(func(i *instance) { c.setPubSub(i.link, slices.Contains(chosen, i)) })
 }
 
-// speaks reports whether our hellos about its shard are published at i: at the master, or,
-// while that is down, at the first of its replicas that is not.
+// speaks reports whether this Sentinel publishes the shard's hellos on i: on the master, and while that is down, also
+// on the first replica that is up. One node is enough, because the cluster delivers each PUBLISH to all nodes.
 //
 // Rule: CL-8.
 func (c *Core) speaks(i *instance) bool {
@@ -266,16 +267,16 @@ func (c *Core) speaks(i *instance) bool {
 	return k >= 0 && m.replicas[k] == i.replica
 }
 
-// onlyFollows reports whether nothing is to be done for m but to follow what its cluster
-// has done: it is a node that somebody monitors as a master, or a shard that has switched.
+// onlyFollows reports whether a failover of m may only follow the cluster's own switch, without promoting a node.
+// That applies to a cluster node that is monitored as a plain master, and to a shard that has already switched.
 //
 // Rule: E-82, CL-20, CL-25.
 func (c *Core) onlyFollows(m *master) bool {
 	return m.ofCluster() && (m.shard == nil || c.successor(m) != nil)
 }
 
-// ownsShard reports whether r has the slots that were m's, as it has said itself since m is the
-// master.
+// ownsShard reports whether the cluster has moved m's slots to r. A role of master alone does not prove that, because
+// a node that was reset and a restarted former owner report it too.
 //
 // Rule: CL-20.
 func (m *master) ownsShard(r *replica) bool {
@@ -286,12 +287,13 @@ func (m *master) ownsShard(r *replica) bool {
 	return isFresh && member.owns && isOwnerInView && m.isPassedBy(n) && !m.mayHaveReplaced(r)
 }
 
-// mayHaveReplaced reports whether r may be a former owner that has started with us, and whose old table, in which
-// m is its replica, is all that we have heard. The file has no epoch of the cluster to hold against that: m has to
-// say itself that it is a replica, or be down.
+// mayHaveReplaced reports whether m may have replaced r, although the view lists m as a replica. A former owner that
+// starts together with this Sentinel reports its old table, and the file has no cluster epoch to refute it. The doubt
+// ends when m itself reports that it is a replica, or is down.
 //
 // Rule: CL-20.
 func (m *master) mayHaveReplaced(r *replica) bool {
+	// A recorded epoch, or having seen r as a replica, also rules out an old table.
 	if m.shard.passed > 0 || r.followed || m.sdown || m.role == replication.Replica {
 		return false
 	}
@@ -299,9 +301,9 @@ func (m *master) mayHaveReplaced(r *replica) bool {
 	return old != nil && !old.Master
 }
 
-// isPassedBy reports whether n has a later epoch than m, and than was known when m became the master. Who
-// was the owner before may look like one, and takes itself for one if it starts where nobody tells it of the
-// switch; and one that was elected by old votes believes itself alone.
+// isPassedBy reports whether n's epoch is above the one recorded at the last switch, and above m's if m is still listed
+// as a master. That excludes a restarted former owner that has not learned of the switch, and a node elected with old
+// votes, whose claim the other nodes reject.
 //
 // Rule: CL-20, CL-35.
 func (m *master) isPassedBy(n *cluster.Node) bool {
@@ -309,7 +311,8 @@ func (m *master) isPassedBy(n *cluster.Node) bool {
 	return n.Epoch > m.shard.passed && (old == nil || old.ID == n.ID || !old.Master || n.Epoch > old.Epoch)
 }
 
-// notePassed notes what is known of the slots of m, which is about to have another address.
+// notePassed prepares the switch of shard m to the address next. It records the epoch that a later owner must exceed,
+// and until when the old node was the master.
 func (c *Core) notePassed(m *master, next replication.Addr) {
 	if m.shard == nil || m.shard.of.view == nil {
 		return
@@ -321,26 +324,26 @@ func (c *Core) notePassed(m *master, next replication.Addr) {
 		return
 	}
 	epoch := s.Epoch
-	// Others may have followed one that has lost the slots, where they did not hear of that.
+	// Peers may have followed a node that has lost the slots since. Its lower epoch lets the real owner be followed later.
 	if n := rc.nodeAt(next); n != nil && n.Owns() {
 		epoch = min(epoch, n.Epoch)
 	}
 	m.shard.passed = max(m.shard.passed, epoch)
 }
 
-// nodeAt is what is known of the node at an address; nil = nothing.
+// nodeAt returns the view's entry for the node at an address, or nil.
 func (rc *redisCluster) nodeAt(a replication.Addr) *cluster.Node {
 	if rc.view == nil {
 		return nil
 	}
-	// The address of one that is gone may be given to another, or to a node of somebody else's cluster.
+	// The ID that the node reports outranks the address, which may have been reused, even by another cluster.
 	if id := rc.member(a).id; id != "" {
 		return rc.view.Node(id)
 	}
 	return rc.view.At(a.WithAlias(""))
 }
 
-// replacedAt is since when who answers at an address is of another cluster, or of none; farAway = it is not so.
+// replacedAt returns since when a different node than the expected one replies at an address; otherwise farAway.
 func (rc *redisCluster) replacedAt(a replication.Addr) time.Duration {
 	if member := rc.members[nodeAddr{a.IP, a.Port}]; member != nil {
 		return member.strangeSince
@@ -348,7 +351,8 @@ func (rc *redisCluster) replacedAt(a replication.Addr) time.Duration {
 	return farAway
 }
 
-// noteStrangers notes where nodes answer that are not of this cluster: those that were there are down.
+// noteStrangers records at which addresses a different node replies. The expected node then counts as down, although
+// PING succeeds there.
 //
 // Rule: CL-3.
 func (c *Core) noteStrangers(rc *redisCluster) {
@@ -372,7 +376,7 @@ func (c *Core) noteStrangers(rc *redisCluster) {
 	})
 }
 
-// decide is what we would do for m, which is the master of a shard, and is down.
+// decide returns whether to wait, force an election or take over for the shard m, whose master is down.
 //
 // Rule: CL-30.
 func (c *Core) decide(m *master) cluster.Decision {
@@ -382,9 +386,9 @@ func (c *Core) decide(m *master) cluster.Decision {
 	return c.decideShard(m)
 }
 
-// clusterHold is till when nothing is done for m, since its cluster can help itself, or
-// since a part of it may be serving; what it was once that is over, as ranks count from there;
-// never = by nothing.
+// clusterHold returns until when the election for shard m must wait, for example because the cluster can fail over
+// automatically or a part of it may still be serving. After a hold it returns when that ended, because the delays of
+// the ranks count from then. It returns never if no hold applies, and farAway if only an event can end the hold.
 //
 // Rule: CL-30, E-12.
 func (c *Core) clusterHold(m *master) time.Duration {
@@ -394,7 +398,7 @@ func (c *Core) clusterHold(m *master) time.Duration {
 	}
 	switch d := c.decide(m); {
 	case d.Act != cluster.Wait && s.held:
-		return c.now.Mono // it is over, and m has not been judged since
+		return c.now.Mono // the hold has ended, and judgeShard has not recorded that yet
 	case d.Act != cluster.Wait:
 		return s.freeAt
 	case d.Until > 0:
@@ -403,8 +407,9 @@ func (c *Core) clusterHold(m *master) time.Duration {
 	return farAway
 }
 
-// judgeShard notes whether m is one of those that were lost together, and since when there
-// is nothing to wait for.
+// judgeShard records two facts about a failed shard that later decisions need. A shard that was down while the cluster
+// lacked a majority is stranded, and is forced as soon as the majority is back. The end of a hold starts the delays of
+// the election ranks.
 //
 // Rule: CL-30, CL-31, row 4.
 func (c *Core) judgeShard(m *master) {
@@ -432,7 +437,7 @@ func (c *Core) judgeShard(m *master) {
 	s.held = held
 }
 
-// refuses reports whether r has been configured never to take over.
+// refuses reports whether r has the flag nofailover, with which an operator forbids its promotion.
 //
 // Rule: CL-36.
 func (s *shard) refuses(r *replica) bool {
@@ -440,7 +445,7 @@ func (s *shard) refuses(r *replica) bool {
 	return n != nil && n.NoFailover
 }
 
-// isUnknown reports whether others have forgotten r: nobody would vote for it.
+// isUnknown reports whether the other nodes have forgotten r, so that it would get no votes.
 //
 // Rule: CL-36.
 func (s *shard) isUnknown(r *replica) bool {
@@ -448,8 +453,8 @@ func (s *shard) isUnknown(r *replica) bool {
 	return n != nil && n.Missing
 }
 
-// isAstray reports whether r follows one that has lost the slots, or has not heard that it has them. It
-// would take over what its master has, which is nothing, and be a master without slots.
+// isAstray reports whether r follows a node other than the owner, or does not know that the owner has the slots. A
+// promoted replica takes the slots that it lists for its master, so r would become a master without this shard's slots.
 //
 // Rule: CL-36.
 func (s *shard) isAstray(r *replica) bool {
@@ -463,8 +468,8 @@ func (s *shard) isAstray(r *replica) bool {
 	return moved || n.Of != s.owner || s.of.member(r.addr).behind
 }
 
-// nodeWentDown has all be asked and looked at again, whose fate depends on a node that is
-// down now, or up again.
+// nodeWentDown handles both the start and the end of a node's SDOWN. It re-evaluates the failed shards, whose decisions
+// depend on all nodes. If the node is a master, all nodes are also polled for their view of the change.
 func (c *Core) nodeWentDown(i *instance) {
 	rc := i.of.shard.of
 	if n := rc.nodeAt(i.addr); n != nil && i.sdown {
@@ -480,6 +485,6 @@ func (c *Core) nodeWentDown(i *instance) {
 	}
 	c.touchLost(rc)
 	for _, r := range i.of.replicas {
-		c.touch(&r.instance) // who publishes our hellos may be another
+		c.touch(&r.instance) // another replica may have to carry the hellos now
 	}
 }

@@ -22,12 +22,12 @@ const (
 	textBadCluster = "ERR Unknown subcommand or wrong number of arguments for SENTINEL CLUSTER"
 )
 
-// shardText is the reply to a command that wants a shard to be what its cluster is.
+// shardText is the error reply to a command that names a shard but applies only to its whole cluster.
 func shardText(m *master) string {
 	return "ERR " + m.name + " is a shard of cluster " + m.shard.of.name
 }
 
-// showClusters lists the names of the clusters that are watched.
+// showClusters replies to SENTINEL CLUSTERS with the names of the monitored clusters.
 //
 // Rule: CL-7.
 func (c *Core) showClusters(in Request) {
@@ -38,7 +38,7 @@ func (c *Core) showClusters(in Request) {
 	c.reply(in.ID, resp.List(names...))
 }
 
-// clusterCommand is SENTINEL CLUSTER.
+// clusterCommand handles SENTINEL CLUSTER <name> and its subcommands MONITOR and FORGET.
 //
 // Rule: CL-7.
 func (c *Core) clusterCommand(in Request) {
@@ -62,7 +62,7 @@ func (c *Core) clusterCommand(in Request) {
 	}
 }
 
-// monitorCluster begins to watch a cluster at run time, as a line of the file does.
+// monitorCluster handles SENTINEL CLUSTER <name> MONITOR <host> <port> <quorum>, and replies once that is saved.
 //
 // Rule: CL-7, K-2.8.
 func (c *Core) monitorCluster(id ReqID, name string, words [][]byte) {
@@ -77,6 +77,7 @@ func (c *Core) monitorCluster(id ReqID, name string, words [][]byte) {
 		c.refuse(id, cmdargs.PortOutOfRange)
 	case !conf.ValidClusterName(name):
 		c.refuse(id, cmdargs.InvalidName)
+	// The names that start with `<name>/` must be free too, for the shards.
 	case c.nameTaken(name) || slices.ContainsFunc(c.masters, func(m *master) bool { return strings.HasPrefix(m.name, name+"/") }):
 		c.refuse(id, cmdargs.DuplicateName)
 	default:
@@ -88,7 +89,7 @@ func (c *Core) monitorCluster(id ReqID, name string, words [][]byte) {
 	}
 }
 
-// described makes a map of names and values in turn.
+// described builds a RESP map from alternating names and values, which are strings, integers or RESP values.
 func described(words ...any) resp.Value {
 	out := make([]resp.Value, len(words))
 	for k, w := range words {
@@ -106,8 +107,8 @@ func described(words ...any) resp.Value {
 	return resp.Pairs(out...)
 }
 
-// showCluster describes a cluster: its shards, its nodes, and what the loss of each host
-// would mean now.
+// showCluster builds the reply to SENTINEL CLUSTER <name>: totals, shards, nodes, the effect of losing each host, and
+// the moves that would restore the roles.
 //
 // Rule: CL-80, CL-81.
 func (c *Core) showCluster(rc *redisCluster) resp.Value {
@@ -130,7 +131,7 @@ func (c *Core) showCluster(rc *redisCluster) resp.Value {
 	)
 }
 
-// refusingMasters are the reachable masters that answer queries with CLUSTERDOWN or LOADING, as of their last poll.
+// refusingMasters are the reachable masters that reply to queries with CLUSTERDOWN or LOADING, as of their last poll.
 //
 // Rule: CL-80.
 func (rc *redisCluster) refusingMasters() (refusing []*instance) {
@@ -142,8 +143,8 @@ func (rc *redisCluster) refusingMasters() (refusing []*instance) {
 	return refusing
 }
 
-// clusterVoters is how many Sentinels watch the cluster, could vote, and have to: as of the
-// shard that is worst off.
+// clusterVoters returns how many Sentinels monitor the cluster, can vote now, and are needed for a failover. The
+// figures are those of the shard with the fewest usable Sentinels, because each shard has its own election.
 func (c *Core) clusterVoters(rc *redisCluster) (voters, usable, need int) {
 	for _, m := range rc.shards {
 		v := m.voters()
@@ -188,7 +189,7 @@ func (c *Core) showNodes(rc *redisCluster) resp.Value {
 	return resp.List(rows...)
 }
 
-// hostOf is where a node is, as a thing that can fail: its zone, or its IP.
+// hostOf returns a node's failure domain: its zone if it has one, otherwise its host.
 func (c *Core) hostOf(i *instance) string {
 	if z := c.zone(i); z != "" {
 		return z
@@ -205,11 +206,12 @@ func showHosts(hosts []status.ClusterHost) resp.Value {
 	return resp.List(rows...)
 }
 
-// moves are the masters that would be elsewhere if roles were restored.
+// moves returns the switchovers that would put masters on their preferred nodes and spread them evenly over the hosts.
+// Only replicas that could be promoted safely now are considered.
 //
 // Rule: CL-51.
 func (c *Core) moves(rc *redisCluster) []cluster.Move {
-	var wanted []string // the first that is listed of each label
+	var wanted []string // the preferred masters: the first node that is configured for each label
 	labels := map[string]bool{}
 	for _, p := range rc.proto.options.ClusterShards {
 		if !labels[p.Value] {

@@ -135,7 +135,7 @@ func TestClusterCommand(t *testing.T) {
 	require.Equal(t, "unknown", field(t, r.ask("SENTINEL", "CLUSTER", "other"), "state").Str)
 }
 
-// Whoever wants figures finds in them what the command tells.
+// The monitoring data agrees with the command's reply.
 //
 // Rule: CL-81, CL-84.
 func TestClusterOverviews(t *testing.T) {
@@ -216,7 +216,7 @@ func TestWhatTheLossOfAHostMeans(t *testing.T) {
 	}
 }
 
-// A cluster of which nobody has told anything is not passed off as a sound one.
+// A cluster that no node has described is not reported as healthy.
 //
 // Rule: CL-82, CL-83.
 func TestUnknownCluster(t *testing.T) {
@@ -252,7 +252,7 @@ func TestClusterFindings(t *testing.T) {
 	require.Equal(t, 1, codes("drx/m2")["no-replica"])
 }
 
-// Slots that nobody has, that two have, or that are on their way for long are told, and left to a person.
+// Unassigned, disputed and long-open slots are reported, and left to an operator.
 //
 // Rule: CL-64, CL-82.
 func TestSlotsInTrouble(t *testing.T) {
@@ -279,7 +279,7 @@ func TestSlotsInTrouble(t *testing.T) {
 	}
 }
 
-// Any number may look at a core at once, so looks leave all as it was.
+// Read-only queries run concurrently, so they must change nothing.
 //
 // Rule: CL-80, O-7.
 func TestLooksLeaveAClusterAsItWas(t *testing.T) {
@@ -296,7 +296,7 @@ func TestLooksLeaveAClusterAsItWas(t *testing.T) {
 	require.Empty(t, rc.members)
 }
 
-// Who waits for a node to be forgotten is answered when the cluster is removed meanwhile.
+// A client that waits for FORGET gets a reply if the cluster is removed meanwhile.
 //
 // Rule: CL-60.
 func TestRemovedWhileANodeIsForgotten(t *testing.T) {

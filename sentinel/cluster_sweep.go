@@ -46,7 +46,8 @@ func (rc *redisCluster) sweepDue() time.Duration {
 // troubled reports whether a master is down, so that all nodes are polled more often.
 func (rc *redisCluster) troubled() bool { return rc.sweep.down > 0 }
 
-// touchLost re-evaluates the shards whose master is down, immediately or in the next sweep.
+// touchLost re-evaluates the shards whose master is down. It sweeps immediately if the last sweep is a sweep period
+// old, and otherwise schedules the next one.
 func (c *Core) touchLost(rc *redisCluster) {
 	s := &rc.sweep
 	if c.now.Mono < s.next {
@@ -71,7 +72,7 @@ func (c *Core) touchLost(rc *redisCluster) {
 	if s.pollAll || s.down != before {
 		rc.eachNode(func(i *instance) {
 			if s.pollAll && !i.sdown {
-				c.askAnew(i) // does it see the same?
+				c.askAnew(i) // decisions wait for its report from after the change
 			}
 			c.touch(i) // its poll period depends on how many masters are down
 		})
@@ -150,12 +151,13 @@ func (c *Core) decideShard(m *master) cluster.Decision {
 	invariant.That(found, "CL-30", "shard %s is missing from its cluster", m.name)
 	d := by.Decide(k)
 	if by != rc.sweep.decider || !rc.sweep.reused {
-		return d
+		return d // the decider has the current facts
 	}
 	// An outdated decision must not start an election.
 	if d.Act != cluster.Wait && rc.sweep.pending {
 		return cluster.Decision{Row: d.Row, Because: "the state of the cluster has just changed"}
 	}
+	// Waking earlier would find the same decider, and so the same decision.
 	if d.Until > 0 {
 		d.Until = max(d.Until, by.Now+rc.sweepPeriod())
 	}

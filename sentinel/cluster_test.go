@@ -126,7 +126,7 @@ func TestErrorsOfClusters(t *testing.T) {
 	}
 }
 
-// Nothing is taken from who is in another cluster, tells half of it, or is none.
+// A reply is ignored if it is truncated, or comes from another cluster or from a server outside any cluster.
 //
 // Rule: CL-3, CL-12.
 func TestWhoTellsOfAnotherCluster(t *testing.T) {
@@ -178,8 +178,8 @@ func TestShardsFollowTheirSlots(t *testing.T) {
 	require.NotNil(t, r.c.byName["drx/10922"])
 }
 
-// A replica whose master has handed over while nobody could tell it so takes over what that one has:
-// nothing. It would be a master without slots, and stay one.
+// A replica that has missed its master's switchover would take over that node's slots, of which there are none.
+// It would remain a master without slots.
 //
 // Rule: CL-36.
 func TestWhoFollowsAnotherThanTheOwnerIsNotChosen(t *testing.T) {
@@ -196,15 +196,15 @@ func TestWhoFollowsAnotherThanTheOwnerIsNotChosen(t *testing.T) {
 	}
 }
 
-// Originals and older versions write a name that has none of these options.
+// Redis Sentinel and older versions write a name that has none of these options.
 func TestAClusterHasNoOptionsOfMasters(t *testing.T) {
 	for _, o := range conf.AllOptions() {
 		require.True(t, o.IsOf(conf.OfMasters) || o.IsOf(conf.OfClusters), o.Name)
 	}
 }
 
-// Two nodes on different hosts tell what Sentinels publish, and ours goes to the master of
-// the shard that it is about. What others call a shard does not matter.
+// The Sentinel subscribes on two nodes on different hosts, and publishes a shard's hello on that shard's master.
+// A peer's label for a shard does not matter.
 //
 // Rule: CL-8, CL-9.
 func TestHellosOfShards(t *testing.T) {

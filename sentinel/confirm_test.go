@@ -15,7 +15,7 @@ func TestOnlyWhatPeersSayNowConfirms(t *testing.T) {
 	r := newRig(t, around(watched("mm", "10.0.0.1", 6379, 2), 1, 2))
 	m := r.c.masters[0]
 	hello := func() { r.hear(helloOf(0, 0, "10.0.0.1,6379", 0)) }
-	require.False(t, r.c.confirmed(m), "nobody has said anything")
+	require.False(t, r.c.confirmed(m), "no peer has sent a hello")
 	hello()
 	require.True(t, r.c.confirmed(m), "two of three")
 	r.wait(6 * time.Second)

@@ -252,8 +252,7 @@ func (f *crowd) step(at time.Duration, in Input) {
 	f.take(f.c.Step(f.now, in))
 }
 
-// TestCrowdIsWell: the instrument itself; a crowd at rest is discovered, and
-// nobody is down.
+// TestCrowdIsWell checks the test harness: in an idle crowd, every instance is discovered and none is down.
 func TestCrowdIsWell(t *testing.T) {
 	f := newCrowd(t, 20, 2, false)
 	f.run(30 * time.Second)

@@ -85,8 +85,8 @@ func parsed(t *testing.T, e event.Event) event.Event {
 	return p
 }
 
-// checkFields has the fields of each event that is told say what its payload
-// says, of ours and of the model of an original.
+// checkFields checks that the fields of each published event agree with its payload, both for gosentinel and for the
+// model of Redis Sentinel.
 //
 // Rule: O-9.
 func checkFields(t *testing.T, w *sim.World) {

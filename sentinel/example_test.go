@@ -8,8 +8,8 @@ import (
 	"gosentinel/sentinel"
 )
 
-// A core that watches one master: what it wants of the world at its start, and
-// what it says when nobody has answered for as long as down-after.
+// A core that monitors one master: the effects that it returns at startup, and the event that it publishes when the
+// master has not replied for down-after.
 func ExampleCore_Step() {
 	now := sentinel.Stamp{Mono: time.Hour}
 	core, err := sentinel.New(now, conf.State{

@@ -37,8 +37,8 @@ func (r *rig) flood(n int, hello func(i int) string) (events, scripts, writes in
 	return events, scripts, writes
 }
 
-// Whoever may publish can tell of a new epoch each moment. One a second is
-// adopted, told and written; none is lost: an own attempt is above all.
+// Any client that may publish can announce new epochs continuously. One a second is adopted, reported and saved.
+// None is lost: this Sentinel's next attempt uses a higher epoch than all of them.
 //
 // Rule: B-431, B-602, S-5.
 func TestFloodOfRisingEpochs(t *testing.T) {
@@ -279,8 +279,7 @@ func TestFloodOfForgedNames(t *testing.T) {
 	require.Equal(t, []string{"real.example"}, resolves(es))
 }
 
-// Names that nobody bears go, the one mentioned longest ago first; those of
-// instances stay.
+// Host names that no instance uses are evicted, the least recently mentioned first. The names of instances stay.
 //
 // Rule: R-10, S2.7.
 func TestIdleNamesAreForgotten(t *testing.T) {
@@ -298,12 +297,11 @@ func TestIdleNamesAreForgotten(t *testing.T) {
 		require.Equal(t, known, r.c.names.Find(host) != nil, host)
 	}
 	r.c.finish()
-	require.Empty(t, told(r.step(Resolved{Host: "n1", IPs: []string{"10.0.0.9"}})), "nobody waits for it any more")
+	require.Empty(t, told(r.step(Resolved{Host: "n1", IPs: []string{"10.0.0.9"}})), "no instance waits for it any more")
 }
 
-// Forged Sentinels: some at once, then one a second, up to a bound; then they
-// replace each other, never one that has answered or was known before. Whoever
-// comes in earnest is still taken.
+// Forged Sentinels are accepted in a burst, then one a second, up to a limit. After that they replace each other, but
+// never a peer that has replied or was known before. A real Sentinel is still accepted.
 //
 // Rule: B-430, E-6, W-28.
 func TestFloodOfForgedSentinels(t *testing.T) {
@@ -342,7 +340,7 @@ func TestFloodOfForgedSentinels(t *testing.T) {
 	require.Equal(t, known, m.peers[:3])
 	w.c.finish()
 
-	for _, p := range m.peers { // all are known to be somebody, or speak
+	for _, p := range m.peers { // each has identified itself or sends hellos
 		p.vouched = true
 	}
 	require.Zero(t, forge(100))

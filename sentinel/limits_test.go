@@ -57,8 +57,7 @@ func TestAttemptsHaveAFloor(t *testing.T) {
 	require.LessOrEqual(t, uint64(r.c.epoch-before), uint64(1800))
 }
 
-// An epoch at its maximum does not begin again at 0: nobody stands, by hand
-// neither, and it is said once.
+// An epoch at its maximum does not wrap to 0. No election starts, not even a manual one, and that is logged once.
 //
 // Rule: E-15, S-5.
 func TestEpochsDoNotWrap(t *testing.T) {
@@ -84,9 +83,8 @@ func TestEpochsDoNotWrap(t *testing.T) {
 	require.EqualValues(t, int64(math.MaxInt64), r.c.epoch, "the last one is used")
 }
 
-// Times at the maximum mean never: nobody is down, no replica is rejected for
-// them, nothing is done without end, and they are shown and saved as they were
-// set.
+// Durations at the maximum mean never: no instance is down, no replica is rejected because of them, and nothing loops
+// endlessly. They are shown and saved as they were set.
 //
 // Rule: C-55, B-311, B-711.
 func TestTimesAtTheirMaximum(t *testing.T) {

@@ -11,10 +11,9 @@ import (
 	"gosentinel/internal/testkit/tier"
 )
 
-// Where the votes of all are needed, one attempt of an original beside ours is
-// enough to lose an election, on slow networks and disks nearly always. A leader
-// is found all the same within two election timeouts; originals alone wait two
-// failover-timeouts after each loss.
+// If all votes are needed, one concurrent attempt of a Redis Sentinel makes gosentinel lose an election, nearly always
+// so with slow networks and disks. A leader is still elected within two election timeouts. A group of only Redis
+// Sentinels waits two failover-timeouts after each loss.
 //
 // Rule: E-11, E-13, E-23, B-611, B-1205.
 func TestMixedQuorumsOfAllFindALeader(t *testing.T) {

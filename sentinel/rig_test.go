@@ -102,8 +102,7 @@ func (r *rig) look(in Input) (compare func([]Effect)) {
 	}
 }
 
-// requireNames checks that host names are borne by the instances that are known
-// by them, and by nobody else.
+// requireNames checks that each host name is linked to exactly the instances that are known by it.
 func requireNames(t *testing.T, c *Core) {
 	t.Helper()
 	bearers := 0
