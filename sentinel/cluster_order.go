@@ -121,6 +121,19 @@ func (c *Core) refuseHandover(m *master, r *replica) refusal.Reason {
 	return refusal.RecentlyDemoted{Replica: r.name, Wait: left}
 }
 
+// refuseDuringMigration returns the migration that forbids a switchover of m now, or nil. Redis replicas do not
+// inherit open slots, so the new master would not know of the migration.
+//
+// Rule: CL-40.
+func (c *Core) refuseDuringMigration(m *master) (why *cluster.SwitchoverRefusal) {
+	m.shard.of.eachOpenSlot(func(at *instance, open cluster.Migration, owners []string) {
+		if why == nil && slices.Contains(owners, m.shard.owner) {
+			why = &cluster.SwitchoverRefusal{Slot: open.Slot, Reporter: c.replicaName(at.addr)}
+		}
+	})
+	return why
+}
+
 // nodeChanged handles a node's new role. It records an election for refuseHandover, and polls the node because the
 // owner of the slots may have changed.
 func (c *Core) nodeChanged(i *instance, role replication.Role) {
