@@ -73,7 +73,7 @@ type member struct {
 	electedAt    time.Duration // when it was seen to become a master
 	masterAt     time.Duration // when this Sentinel last switched its shard to another master
 	raisedAt     time.Duration // when it last had a turn in confirmOwners
-	wrongSince   time.Duration // since when it has needed a repair (see remedy); never if it needs none
+	wrongSince   time.Duration // since when it has needed an address repair; never if it needs none
 	mendedAt     time.Duration // when the last repair command for it was sent
 	askedAt      time.Duration // when its list of nodes was last requested
 	toldAt       time.Duration // when it last sent that list

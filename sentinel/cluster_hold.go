@@ -209,7 +209,7 @@ func (c *Core) staleReplicas(m *master) *cluster.Risk {
 		}
 		candidate := d.replicas()[k].Candidate
 		if candidate.Evidence == replication.Unreported {
-			continue // unpolled holds the promotion until it has reported
+			continue // the promotion waits separately for its report
 		}
 		// Other reasons to reject a replica, such as its priority, say nothing about its data.
 		lacks := replication.Reject(replication.Candidate{

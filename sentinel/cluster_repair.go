@@ -206,7 +206,7 @@ type forgetting struct {
 const forgetPatience = 2 * time.Second
 
 // forgetNode sends CLUSTER FORGET to all other reachable nodes concurrently, because any node that still lists the
-// removed one would reintroduce it. forgetting.act replies to the client.
+// removed one would reintroduce it. The client gets its reply when theirs have arrived.
 //
 // Rule: CL-60.
 func (c *Core) forgetNode(id ReqID, rc *redisCluster, node string, force bool) {
