@@ -1,8 +1,6 @@
 package sentinel
 
 import (
-	"gosentinel/internal/rules/bestcopy"
-	"gosentinel/replication"
 	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/status"
 )
@@ -56,73 +54,18 @@ func (e explainer) attempt() []status.Reason {
 // Rule: O-33.
 func (c *Core) standings(m *master) []status.Standing {
 	d := c.decision(m)
-	all := make([]status.Standing, 0, len(m.replicas))
+	ranking := diagnose.Ranking{Replicas: make([]diagnose.RankedReplica, len(m.replicas)), Selected: -1, Basis: d.Basis}
 	for k, r := range m.replicas {
-		s := d.standingOf(k)
+		// The decision has the master at index 0, so r has index k+1 there.
+		ranking.Replicas[k] = diagnose.RankedReplica{
+			Name: r.name, RunID: r.runID, Report: &d.Reports[k+1], HasInfo: r.infoAt != never, IsPromoted: r == m.failover.promoted,
+		}
+		if k+1 < len(d.sync.Advantages) { // set only in synchronous mode
+			ranking.Replicas[k].SyncAdvantage = d.sync.Advantages[k+1]
+		}
 		if r == d.replica() {
-			all = append([]status.Standing{s}, all...)
-			continue
-		}
-		all = append(all, s)
-	}
-	return all
-}
-
-// standingOf returns the verdict on m.replicas[k] with its reason.
-func (d *decision) standingOf(k int) status.Standing {
-	r, best := d.m.replicas[k], d.replica()
-	candidate, why := d.replicas()[k].Candidate, d.replicas()[k].Rejection
-	s := status.Standing{
-		Replica: r.name, RunID: r.runID, Priority: candidate.Priority, Offset: candidate.Offset,
-		LinkDownMS: ms(max(0, candidate.LinkDown)), PingAgeMS: ms(candidate.SinceOK), Foreign: candidate.Foreign,
-	}
-	if r.infoAt != never {
-		age := ms(candidate.InfoAge)
-		s.InfoAgeMS = &age
-	}
-	switch {
-	case r == d.m.failover.promoted:
-		s.Verdict = "chosen"
-	case r == best && d.Basis == bestcopy.BestAvailable:
-		s.Verdict, s.Because = "would be promoted", "it has the best available copy"
-	case r == best && why != "":
-		s.Verdict, s.Because = "carried on", "another Sentinel has started to promote it"
-	case r == best:
-		s.Verdict = "would be promoted"
-		s.By, s.Because = d.whyBest()
-	case why != "":
-		s.Verdict, s.Because = "rejected", why
-	default:
-		s.Verdict = "eligible"
-		if best != nil && d.Basis != bestcopy.BestAvailable {
-			by, advantage := d.advantageOver(k)
-			s.By, s.Because = by, best.name+" "+advantage
+			ranking.Selected = k
 		}
 	}
-	return s
-}
-
-// whyBest returns the criterion by which the selected replica beats the next eligible one, and a sentence about it.
-func (d *decision) whyBest() (by, text string) {
-	next, reports := -1, d.replicas()
-	for k := range reports {
-		isOther := k+1 != d.Server && reports[k].Rejection == ""
-		if isOther && (next < 0 || replication.Better(reports[k].Candidate, reports[next].Candidate)) {
-			next = k
-		}
-	}
-	if next < 0 {
-		return "", "it is the only eligible replica"
-	}
-	by, advantage := d.advantageOver(next)
-	return by, "it " + advantage + ", " + d.m.replicas[next].name + " is the next choice"
-}
-
-// advantageOver returns the criterion by which the selected replica ranks above m.replicas[k], and a phrase for it.
-// Reports and Advantages have the master at index 0, so that replica has index k+1 there.
-func (d *decision) advantageOver(k int) (by, text string) {
-	if d.m.synchronous() && d.sync.Advantages[k+1] != "" {
-		return "synchronous_mode", d.sync.Advantages[k+1]
-	}
-	return replication.Advantage(d.Reports[d.Server].Candidate, d.replicas()[k].Candidate)
+	return ranking.Standings()
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/quorum"
 	"gosentinel/sentinel/status"
 )
@@ -60,4 +61,20 @@ func TestOnlyFiniteHoldsHaveATimeLeft(t *testing.T) {
 
 	p.IsTilted = true
 	require.Empty(t, p.Reason().Sub)
+}
+
+// Rule: O-33.
+func TestStandingsBeginWithTheSelectedReplica(t *testing.T) {
+	g := Ranking{Selected: 2, Basis: bestcopy.Current, Replicas: []RankedReplica{
+		{Name: "a", Report: &bestcopy.Report{Rejection: "it is down"}},
+		{Name: "b", Report: &bestcopy.Report{}, SyncAdvantage: "has more data"},
+		{Name: "c", Report: &bestcopy.Report{}},
+	}}
+	var lines []string
+	for _, s := range g.Standings() {
+		lines = append(lines, s.Replica+" "+s.Verdict+": "+s.Because)
+	}
+	require.Equal(t, []string{
+		"c would be promoted: it has more data, b is the next choice", "a rejected: it is down", "b eligible: c has more data",
+	}, lines)
 }
