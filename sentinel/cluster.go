@@ -3,7 +3,6 @@ package sentinel
 import (
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -412,7 +411,8 @@ func (c *Core) nodeReply(i *instance, is sendKind, v resp.Value) {
 	case sendClusterImports:
 		c.hearImports(rc, i, v)
 	case sendClusterSettings:
-		rc.memberToChange(i.addr).hearSettings(v)
+		member := rc.memberToChange(i.addr)
+		member.timeout, member.partial = cluster.ParseSettings(v, member.timeout, longest)
 	case sendClusterOrder:
 		c.orderedNode(i, v)
 	case sendClusterRaise:
@@ -444,23 +444,6 @@ func (c *Core) hearState(rc *redisCluster, member *member, v resp.Value) {
 	}
 	if affectsDecisions {
 		c.touchLost(rc)
-	}
-}
-
-// hearSettings records a CONFIG GET reply. A node that denies the command is assumed to serve without full coverage,
-// because that is the setting under which a takeover is more dangerous.
-//
-// Rule: CL-11, CL-33.
-func (member *member) hearSettings(v resp.Value) {
-	member.partial = true
-	for k := 0; k+1 < len(v.Elems); k += 2 {
-		switch value := v.Elems[k+1].Str; v.Elems[k].Str {
-		case "cluster-node-timeout":
-			n, _ := strconv.ParseInt(value, 10, 64)
-			member.timeout = span(time.Duration(min(max(n, 0), ms(longest))) * time.Millisecond)
-		case "cluster-require-full-coverage":
-			member.partial = value != "yes"
-		}
 	}
 }
 

@@ -2,7 +2,6 @@ package sentinel
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -324,11 +323,10 @@ func (rc *redisCluster) instanceAt(a replication.Addr) (found *instance) {
 	return found
 }
 
-// raisedEpoch handles the reply to CLUSTER BUMPEPOCH, `BUMPED 12` or `STILL 12`. The next node must learn that epoch.
+// raisedEpoch handles the reply to CLUSTER BUMPEPOCH. The next node must learn the reported epoch first.
 func (c *Core) raisedEpoch(rc *redisCluster, v resp.Value) {
-	word, number, _ := strings.Cut(v.Str, " ")
-	epoch, err := strconv.ParseUint(number, 10, 64)
-	if err != nil || word != "BUMPED" && word != "STILL" {
+	epoch, ok := cluster.ParseBumpReply(v.Str)
+	if !ok {
 		c.logLine(event.LevelWarning, "Cluster '"+rc.name+"': CLUSTER BUMPEPOCH was refused: "+problems.Printable(v.Str))
 		return
 	}
