@@ -6,9 +6,9 @@ import (
 	"gosentinel/internal/base/invariant"
 )
 
-// checkedAtOnce limits the cost of one Check. A small core is checked completely, and in a large one the checked part
+// maxCheckedNodes limits the cost of one Check. A small core is checked completely, and in a large one the checked part
 // of the deadline queue rotates.
-const checkedAtOnce = 128
+const maxCheckedNodes = 128
 
 // Check panics with an invariant.Violation if the core's state is inconsistent. These checks are too costly for
 // production: Step runs them if invariant.Enabled, and the simulator after some steps.
@@ -19,19 +19,19 @@ const checkedAtOnce = 128
 //
 // Rule: S2.8, S2.10.
 func (c *Core) Check() {
-	for _, m := range c.masters[:min(len(c.masters), checkedAtOnce)] {
+	for _, m := range c.masters[:min(len(c.masters), maxCheckedNodes)] {
 		if m.failover.state == stateSendNoOne {
 			invariant.That(false, "B-712", "a replica of %s was selected but the promotion was not sent", m.name)
 		}
 	}
-	if c.stale != nil {
-		invariant.That(false, "S2.8", "%s is still due after its step", nodeText(c.stale))
+	if c.overdueNode != nil {
+		invariant.That(false, "S2.8", "%s is still due after its step", nodeText(c.overdueNode))
 	}
 	n := c.deadlines.Len()
-	for k := range min(n, checkedAtOnce) {
+	for k := range min(n, maxCheckedNodes) {
 		scheduled, scheduledAt := c.deadlines.At((k + int(c.visits)) % n)
 		if l, is := scheduled.(*link); is {
-			l.checkDowns()
+			l.checkDownCount()
 		}
 		// Format the message only on failure, because this runs after every step.
 		if due := c.exactDue(scheduled); scheduledAt > due && scheduledAt > due+c.alignmentSlack(scheduled) {
@@ -40,17 +40,17 @@ func (c *Core) Check() {
 	}
 }
 
-// checkDowns verifies l.downs, the cached number of the link's users that are SDOWN. If it were wrongly 0, a reply to
+// checkDownCount verifies l.downs, the cached number of the link's users that are SDOWN. If it were wrongly 0, a reply to
 // PING would not re-evaluate those users.
-func (l *link) checkDowns() {
+func (l *link) checkDownCount() {
 	downs := 0
 	for _, i := range l.users {
 		if i.sdown {
 			downs++
 		}
 	}
-	if downs != l.downs {
-		invariant.That(false, "B-311", "%d users of the link to %s are down, but the counter is %d", downs, l.users[0].name, l.downs)
+	if downs != l.sdownUsers {
+		invariant.That(false, "B-311", "%d users of the link to %s are down, but the counter is %d", downs, l.users[0].name, l.sdownUsers)
 	}
 }
 
@@ -58,7 +58,7 @@ func (l *link) checkDowns() {
 // slightly, and nodes are deliberately not rescheduled for that.
 func (c *Core) exactDue(n node) time.Duration {
 	if w, is := n.(*masterNode); is && !c.tilt {
-		return min(c.askDue(w.m), c.odownDue(w.m), c.failoverDue(w.m))
+		return min(c.peerQueriesDue(w.m), c.odownDue(w.m), c.failoverDue(w.m))
 	}
 	return n.due(c)
 }
@@ -73,7 +73,7 @@ func (c *Core) alignmentSlack(n node) time.Duration {
 	if !ok {
 		return 0
 	}
-	if len(c.conns) < crowded/2 && len(l.users) < 2 { // a small core does not align the turns of an unshared link
+	if len(c.conns) < alignMinConns/2 && len(l.users) < 2 { // a small core does not align the turns of an unshared link
 		return 0
 	}
 	return c.params.InfoPeriod / 20

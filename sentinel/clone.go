@@ -8,14 +8,14 @@ import (
 	"gosentinel/sentinel/event"
 )
 
-// hearOwn checks a hello that has this Sentinel's run ID. Normally it is an echo. With a foreign address, it comes
+// checkForClone checks a hello that has this Sentinel's run ID. Normally it is an echo. With a foreign address, it comes
 // from another process with the same ID, usually because sentinel.conf was copied, and causes a warning.
 //
 // Rule: B-421, B-932.
-func (c *Core) hearOwn(payload []byte) {
+func (c *Core) checkForClone(payload []byte) {
 	ip, rest, _ := bytes.Cut(payload, []byte{','})
 	port, _, _ := bytes.Cut(rest, []byte{','})
-	if c.isOurs(ip, port) {
+	if c.isOwnHelloAddress(ip, port) {
 		return
 	}
 	if line := c.clone.Observe(c.now.Mono, c.myID, ip, port); line != "" {
@@ -23,9 +23,9 @@ func (c *Core) hearOwn(payload []byte) {
 	}
 }
 
-// isOurs reports whether ip and port may be an address that this Sentinel has announced.
-func (c *Core) isOurs(ip, port []byte) bool {
-	if c.now.Mono < c.movedAt+discoveryPeriods*c.params.PublishPeriod {
+// isOwnHelloAddress reports whether ip and port may be an address that this Sentinel has announced.
+func (c *Core) isOwnHelloAddress(ip, port []byte) bool {
+	if c.now.Mono < c.announceChangedAt+discoveryPeriods*c.params.PublishPeriod {
 		return true // the announced address has just changed, and older hellos may be in flight
 	}
 	var b [8]byte
@@ -35,34 +35,34 @@ func (c *Core) isOurs(ip, port []byte) bool {
 	if host := c.announcedHost(); host != "" {
 		return string(ip) == host
 	}
-	return len(c.ownIPs) == 0 || c.ownIPs[string(ip)]
+	return len(c.localIPs) == 0 || c.localIPs[string(ip)]
 }
 
 // maxOwnIPs limits the local IPs that are remembered.
 const maxOwnIPs = 64
 
-// noteOwnIP remembers the local IP of a connection. Without announce-ip, hellos carry that IP, so isOurs must know it.
+// noteOwnIP remembers the local IP of a connection. Without announce-ip, hellos carry that IP, so isOwnHelloAddress must know it.
 func (c *Core) noteOwnIP(ip string) {
-	if ip == "" || c.ownIPs[ip] {
+	if ip == "" || c.localIPs[ip] {
 		return
 	}
 	// Temporary IPv6 addresses and DHCP fill the table over time. Hellos carry only the IPs of open connections.
-	if len(c.ownIPs) >= maxOwnIPs {
+	if len(c.localIPs) >= maxOwnIPs {
 		inUse := map[string]bool{}
 		for _, cn := range c.conns { // any order: the result is a set
-			inUse[cn.local] = true
+			inUse[cn.localIP] = true
 		}
-		maps.DeleteFunc(c.ownIPs, func(old string, _ bool) bool { return !inUse[old] })
+		maps.DeleteFunc(c.localIPs, func(old string, _ bool) bool { return !inUse[old] })
 	}
-	if len(c.ownIPs) < maxOwnIPs {
-		c.ownIPs[ip] = true
+	if len(c.localIPs) < maxOwnIPs {
+		c.localIPs[ip] = true
 	}
 }
 
-// endClone logs that the process with this Sentinel's run ID has stopped sending hellos.
+// expireCloneWarning logs that the process with this Sentinel's run ID has stopped sending hellos.
 //
 // Rule: B-932.
-func (c *Core) endClone() {
+func (c *Core) expireCloneWarning() {
 	if line := c.clone.Expire(c.now.Mono, discoveryPeriods*c.params.PublishPeriod); line != "" {
 		c.logLine(event.LevelWarning, line)
 	}

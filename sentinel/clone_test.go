@@ -16,7 +16,7 @@ func TestAnotherProcessWithOurRunIDIsTold(t *testing.T) {
 	boot := watched("mm", "10.0.0.1", 6379, 2)
 	boot.Port = 26379
 	w := newWires(t, boot)
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	w.up(6379, false) // from 10.9.9.9
 	hello := func(ip string, port int) []string {
 		es := w.do("PUBLISH", helloChannel, fmt.Sprintf("%s,%d,%s,0,mm,10.0.0.1,6379,0", ip, port, testID))
@@ -47,7 +47,7 @@ func TestAnotherProcessWithOurRunIDIsTold(t *testing.T) {
 	require.Empty(t, w.c.masters[0].peers)
 
 	w.do("SENTINEL", "CONFIG", "SET", "announce-ip", "10.7.7.7", "announce-port", "5000")
-	require.Empty(t, hello("10.9.9.9", 26379), "that of before may be under way")
+	require.Empty(t, hello("10.9.9.9", 26379), "a hello from before the move may still be in flight")
 	w.pass(time.Minute)
 	require.Empty(t, hello("10.7.7.7", 5000))
 	require.Len(t, hello("10.9.9.9", 26379), 1)
@@ -58,9 +58,9 @@ func TestOwnIPKeepsChanging(t *testing.T) {
 	boot := around(watched("mm", "10.0.0.1", 6379, 2), 1, 0)
 	boot.Port = 26379
 	w := newWires(t, boot)
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	w.up(7000, false) // stays connected from 10.9.9.9
-	isOwn := func(ip string) bool { return w.c.isOurs([]byte(ip), []byte("26379")) }
+	isOwn := func(ip string) bool { return w.c.isOwnHelloAddress([]byte(ip), []byte("26379")) }
 	for k := range 2 * maxOwnIPs {
 		ip := fmt.Sprintf("fd00::%x", k+1)
 		w.put(LinkUp{Link: w.to(6379, false), Local: ip})
@@ -70,5 +70,5 @@ func TestOwnIPKeepsChanging(t *testing.T) {
 		w.pass(time.Second)
 		w.pong(7000)
 	}
-	require.LessOrEqual(t, len(w.c.ownIPs), maxOwnIPs)
+	require.LessOrEqual(t, len(w.c.localIPs), maxOwnIPs)
 }

@@ -22,35 +22,35 @@ import (
 //
 // Rule: CL-1, CL-3, CL-4.
 type redisCluster struct {
-	place
+	scheduleEntry
 	name  string
 	seeds []conf.Endpoint
-	// proto is a template and is not monitored. It holds the options that all shards share, and the connection
+	// template is a template and is not monitored. It holds the options that all shards share, and the connection
 	// settings for seeds, which belong to no shard.
-	proto  master
-	shards []*master
+	template master
+	shards   []*master
 
-	told          cluster.Map   // the merged CLUSTER NODES replies, from which view is built
-	view          *cluster.View // nil until a node has sent a usable reply
-	viewAt        time.Duration // when the last complete CLUSTER NODES reply was accepted, or never
-	askedAt       time.Duration // when one was last requested from a reachable node, or never
-	changedAt     time.Duration // when the view or a node's CLUSTER INFO last changed, or never
-	returnedAt    time.Duration // when a master last came back while others were down
-	lastDownAt    time.Duration // when a master last went down, or never
-	openChangedAt time.Duration // when a node last reported a change in its open slots
-	members       map[nodeAddr]*member
-	complaints    problems.Set // limits repeated log lines about unusable replies
-	sweep         sweeper
-	noAnswer      string // why there is no view yet; "" once a reply was accepted
+	reports         cluster.Map   // the merged CLUSTER NODES replies, from which view is built
+	view            *cluster.View // nil until a node has sent a usable reply
+	viewAt          time.Duration // when the last complete CLUSTER NODES reply was accepted, or never
+	viewRequestedAt time.Duration // when one was last requested from a reachable node, or never
+	changedAt       time.Duration // when the view or a node's CLUSTER INFO last changed, or never
+	returnedAt      time.Duration // when a master last came back while others were down
+	lastDownAt      time.Duration // when a master last went down, or never
+	openChangedAt   time.Duration // when a node last reported a change in its open slots
+	members         map[nodeAddr]*member
+	loggedProblems  problems.Set // limits repeated log lines about unusable replies
+	sweep           sweeper
+	seedError       string // why there is no view yet; "" once a reply was accepted
 
-	called   LinkID           // the connection to a seed; 0 if there is none
-	calledIs replication.Addr // that seed's address
-	calledAt time.Duration    // when it was dialed
-	nextSeed int              // counts the attempts, so that the seeds take turns
-	wokenAt  time.Duration    // when act last did the periodic work, or never
-	raising  raising
-	tending  tending
-	forgets  *forgetting // the CLUSTER FORGET in progress, or nil
+	seedLink      LinkID           // the connection to a seed; 0 if there is none
+	seedAddr      replication.Addr // that seed's address
+	seedDialedAt  time.Duration    // when it was dialed
+	nextSeed      int              // counts the attempts, so that the seeds take turns
+	lastRunAt     time.Duration    // when act last did the periodic work, or never
+	bumps         epochBumps
+	upkeep        upkeepState
+	pendingForget *forgetOperation // the CLUSTER FORGET in progress, or nil
 }
 
 // nodeAddr identifies a node's address without its host name, so that all names for it share one member.
@@ -62,58 +62,58 @@ type nodeAddr struct {
 // member is what the node at one address has reported, and when it was last sent each command. It is stored by
 // address because a switch replaces the instances of a shard. A time is never until its event has happened.
 type member struct {
-	id           string        // the node ID that it reports for itself; "" if unknown
-	strangeSince time.Duration // since when a different node than the expected one replies here; otherwise farAway
-	state        cluster.Info  // its last CLUSTER INFO
-	stateAt      time.Duration // when that arrived
-	timeout      time.Duration // its cluster-node-timeout; 0 if unknown
-	partial      bool          // it may serve while slots have no owner: it is not known to require full coverage
-	settingsAt   time.Duration // when those two settings were last requested
-	electedAt    time.Duration // when it was seen to become a master
-	masterAt     time.Duration // when this Sentinel last switched its shard to another master
-	raisedAt     time.Duration // when it last had a turn in confirmOwners
-	wrongSince   time.Duration // since when it has needed an address repair; never if it needs none
-	mendedAt     time.Duration // when the last repair command for it was sent
-	askedAt      time.Duration // when its list of nodes was last requested
-	toldAt       time.Duration // when it last sent that list
-	owns         bool          // it listed slots for itself there
-	behind       bool          // it listed its own master without slots, so it has missed a switch
+	id                    string        // the node ID that it reports for itself; "" if unknown
+	replacedSince         time.Duration // since when a different node than the expected one replies here; otherwise farAway
+	state                 cluster.Info  // its last CLUSTER INFO
+	stateAt               time.Duration // when that arrived
+	timeout               time.Duration // its cluster-node-timeout; 0 if unknown
+	mayServePartially     bool          // it may serve while slots have no owner: it is not known to require full coverage
+	settingsAt            time.Duration // when those two settings were last requested
+	electedAt             time.Duration // when it was seen to become a master
+	masterAt              time.Duration // when this Sentinel last switched its shard to another master
+	bumpedAt              time.Duration // when it last had a turn in bumpUnprovenOwners
+	misaddressedSince     time.Duration // since when it has needed an address repair; never if it needs none
+	repairedAt            time.Duration // when the last repair command for it was sent
+	nodesRequestedAt      time.Duration // when its list of nodes was last requested
+	nodesReportedAt       time.Duration // when it last sent that list
+	ownsSlots             bool          // it listed slots for itself there
+	followsSlotlessMaster bool          // it listed its own master without slots, so it has missed a switch
 
-	masterSlots   []cluster.Range     // the slots that it listed for its master
-	open          []cluster.Migration // its open slots
-	selfAt        time.Duration       // when it last reported them
-	imports       uint64              // keys that it has received through MIGRATE
-	importsAt     time.Duration       // when it last reported that count
-	refusingSince time.Duration       // since when it has reported that it refuses queries; never if it serves
-	foreignReplID string              // its replication ID when it was found to have copied another node than the owner
+	masterSlots    []cluster.Range     // the slots that it listed for its master
+	open           []cluster.Migration // its open slots
+	openReportedAt time.Duration       // when it last reported them
+	imports        uint64              // keys that it has received through MIGRATE
+	importsAt      time.Duration       // when it last reported that count
+	refusingSince  time.Duration       // since when it has reported that it refuses queries; never if it serves
+	foreignReplID  string              // its replication ID when it was found to have copied another node than the owner
 
 	migratesAtomically bool // its last CLUSTER INFO showed an atomic slot migration
 }
 
-// unheard is the state of a node that has reported nothing. It is assumed to serve without full coverage, because
+// unknownMember is the state of a node that has reported nothing. It is assumed to serve without full coverage, because
 // that is the setting under which a takeover is more dangerous.
-var unheard = member{
-	strangeSince: farAway, partial: true,
-	stateAt: never, settingsAt: never, electedAt: never, masterAt: never, raisedAt: never, wrongSince: never,
-	mendedAt: never, askedAt: never, toldAt: never, selfAt: never, importsAt: never, refusingSince: never,
+var unknownMember = member{
+	replacedSince: farAway, mayServePartially: true,
+	stateAt: never, settingsAt: never, electedAt: never, masterAt: never, bumpedAt: never, misaddressedSince: never,
+	repairedAt: never, nodesRequestedAt: never, nodesReportedAt: never, openReportedAt: never, importsAt: never, refusingSince: never,
 }
 
 // shard is the additional state of a master that represents a shard of a cluster.
 type shard struct {
-	of       *redisCluster
-	owner    string          // the ID of the node that owns its slots; "" until a view has shown it
-	nodes    []string        // the IDs of all its nodes
-	slots    []cluster.Range // as of the last view that had the shard; nil until then
-	known    []string        // the node IDs that are saved in the file, sorted
-	goneAt   time.Duration   // since when the view has lacked the shard; never if the view has it
-	stranded bool            // during this outage of its master, there was a time without a majority of masters
-	// passed is the cluster's config epoch for these slots at this Sentinel's last switch. A node that claims the slots
+	of           *redisCluster
+	owner        string          // the ID of the node that owns its slots; "" until a view has shown it
+	nodes        []string        // the IDs of all its nodes
+	slots        []cluster.Range // as of the last view that had the shard; nil until then
+	savedNodes   []string        // the node IDs that are saved in the file, sorted
+	missingSince time.Duration   // since when the view has lacked the shard; never if the view has it
+	stranded     bool            // during this outage of its master, there was a time without a majority of masters
+	// epochAtSwitch is the cluster's config epoch for these slots at this Sentinel's last switch. A node that claims the slots
 	// without a higher epoch has missed that switch.
-	passed uint64
-	told   replication.Addr // the node that was last sent TAKEOVER; it may have complied even if it did not reply
-	toldAt time.Duration    // when that was sent
-	held   bool             // the last decision in judgeShard was to wait
-	freeAt time.Duration    // when the last such wait ended
+	epochAtSwitch  uint64
+	takeoverTarget replication.Addr // the node that was last sent TAKEOVER; it may have complied even if it did not reply
+	takeoverSentAt time.Duration    // when that was sent
+	held           bool             // the last decision in updateShardHold was to wait
+	holdEndedAt    time.Duration    // when the last such wait ended
 
 	importedAt time.Duration // when a replica last reported newly imported keys, or never
 	holdLogged bool          // the current hold has been logged
@@ -122,12 +122,12 @@ type shard struct {
 }
 
 const (
-	maxShards     = 500              // per cluster (CL-4)
-	seedPatience  = 2 * time.Second  // the timeout for a seed's reply
-	viewPeriod    = 10 * time.Second // the period of routine CLUSTER NODES polls (CL-11)
-	shardGone     = 10 * time.Second // how long a shard must have no slots before it is removed
-	settlePeriod  = time.Minute      // how long the view must be stable before shards are renamed (CL-5)
-	settingsEvery = time.Minute      // the period of CONFIG GET polls (CL-11)
+	maxShards          = 500              // per cluster (CL-4)
+	seedTimeout        = 2 * time.Second  // the timeout for a seed's reply
+	viewPeriod         = 10 * time.Second // the period of routine CLUSTER NODES polls (CL-11)
+	shardRemovalDelay  = 10 * time.Second // how long a shard must have no slots before it is removed
+	settlePeriod       = time.Minute      // how long the view must be stable before shards are renamed (CL-5)
+	settingsPollPeriod = time.Minute      // the period of CONFIG GET polls (CL-11)
 )
 
 // addCluster starts to monitor a cluster. Its shards are added when a node has described them.
@@ -141,13 +141,13 @@ func (c *Core) addCluster(name string, seeds []conf.Endpoint, options conf.Optio
 func (c *Core) newCluster(name string, seeds []conf.Endpoint, options conf.Options) *redisCluster {
 	rc := &redisCluster{
 		name: name, seeds: seeds, members: map[nodeAddr]*member{},
-		viewAt: never, askedAt: never, changedAt: never, lastDownAt: never, calledAt: never, wokenAt: never,
+		viewAt: never, viewRequestedAt: never, changedAt: never, lastDownAt: never, seedDialedAt: never, lastRunAt: never,
 	}
-	rc.tending = tending{calmSince: never, moves: cluster.NewMovePacer(never)}
-	rc.proto.options = options
-	rc.proto.instance = newInstance(c, kindMaster, &rc.proto, replication.Addr{Host: seeds[0].Host, Port: seeds[0].Port})
-	rc.proto.name = name
-	rc.proto.derive()
+	rc.upkeep = upkeepState{stableSince: never, moves: cluster.NewMovePacer(never)}
+	rc.template.options = options
+	rc.template.instance = newInstance(c, kindMaster, &rc.template, replication.Addr{Host: seeds[0].Host, Port: seeds[0].Port})
+	rc.template.name = name
+	rc.template.deriveOptions()
 	return rc
 }
 
@@ -160,10 +160,10 @@ func (c *Core) loadCluster(f *conf.Cluster) error {
 	for _, s := range f.Shards {
 		of := *s
 		of.Options = rc.shardOptions()
-		if err := c.load(&of, &shard{of: rc, goneAt: never, importedAt: never, nodes: slices.Clone(s.Nodes), known: slices.Clone(s.Nodes)}); err != nil {
+		if err := c.loadMaster(&of, &shard{of: rc, missingSince: never, importedAt: never, nodes: slices.Clone(s.Nodes), savedNodes: slices.Clone(s.Nodes)}); err != nil {
 			return err
 		}
-		rc.told.Remember(s.Nodes)
+		rc.reports.Remember(s.Nodes)
 	}
 	return nil
 }
@@ -177,8 +177,8 @@ func (c *Core) clusterNamed(name string) *redisCluster {
 	return c.clusters[k]
 }
 
-// familyName is the name under which operators configure m: that of its cluster if m is a shard, otherwise its own.
-func (m *master) familyName() string {
+// clusterOrMasterName is the name under which operators configure m: that of its cluster if m is a shard, otherwise its own.
+func (m *master) clusterOrMasterName() string {
 	if m.shard != nil {
 		return m.shard.of.name
 	}
@@ -188,7 +188,7 @@ func (m *master) familyName() string {
 // shardOptions returns the cluster's options for one shard. The guard against foreign role changes is off, because
 // the cluster assigns the roles. The labels concern the cluster as a whole.
 func (rc *redisCluster) shardOptions() conf.Options {
-	o := rc.proto.options.Clone()
+	o := rc.template.options.Clone()
 	o.GuardForeign, o.ClusterShards = false, nil
 	return o
 }
@@ -199,22 +199,22 @@ func (rc *redisCluster) member(a replication.Addr) member {
 	if member := rc.members[nodeAddr{a.IP, a.Port}]; member != nil {
 		return *member
 	}
-	return unheard
+	return unknownMember
 }
 
-// memberToChange returns the writable entry for an address, and creates it if necessary.
-func (rc *redisCluster) memberToChange(a replication.Addr) *member {
+// writableMember returns the writable entry for an address, and creates it if necessary.
+func (rc *redisCluster) writableMember(a replication.Addr) *member {
 	key := nodeAddr{a.IP, a.Port}
 	member := rc.members[key]
 	if member == nil {
-		member = new(unheard)
+		member = new(unknownMember)
 		rc.members[key] = member
 	}
 	return member
 }
 
-// forgetMembers drops the entries of addresses that belong to no shard any more.
-func (rc *redisCluster) forgetMembers() {
+// pruneMembers drops the entries of addresses that belong to no shard any more.
+func (rc *redisCluster) pruneMembers() {
 	known := map[nodeAddr]bool{}
 	rc.eachNode(func(i *instance) { known[nodeAddr{i.addr.IP, i.addr.Port}] = true })
 	maps.DeleteFunc(rc.members, func(a nodeAddr, _ *member) bool { return !known[a] })
@@ -234,78 +234,78 @@ func (rc *redisCluster) eachNode(f func(i *instance)) {
 // because it relies on timers.
 func (rc *redisCluster) act(c *Core) {
 	if c.now.Mono >= rc.sweepDue() {
-		c.touchLost(rc)
+		c.sweepFailedShards(rc)
 	}
-	if c.now.Mono < rc.due(c) && rc.wokenAt != never {
+	if c.now.Mono < rc.due(c) && rc.lastRunAt != never {
 		return
 	}
-	rc.wokenAt = c.now.Mono
+	rc.lastRunAt = c.now.Mono
 	if c.tilt {
 		return
 	}
-	rc.forgetMembers()
-	c.callSeed(rc)
-	c.listen(rc)
-	c.nameShards(rc)
-	c.touchLost(rc)
-	c.raiseEpochs(rc)
-	c.tend(rc)
+	rc.pruneMembers()
+	c.querySeed(rc)
+	c.chooseHelloSubscriptions(rc)
+	c.renameShards(rc)
+	c.sweepFailedShards(rc)
+	c.bumpNextEpoch(rc)
+	c.runUpkeep(rc)
 }
 
 func (rc *redisCluster) due(*Core) time.Duration {
-	if rc.wokenAt == never {
+	if rc.lastRunAt == never {
 		return 0
 	}
-	return min(rc.wokenAt+rc.period(), rc.sweepDue())
+	return min(rc.lastRunAt+rc.period(), rc.sweepDue())
 }
 
 // period is the interval of the periodic work. It is short while epochs are being raised, one node per period.
 func (rc *redisCluster) period() time.Duration {
-	if rc.raising.waits() {
-		return tickEvery
+	if rc.bumps.isPending() {
+		return tickPeriod
 	}
 	return time.Second
 }
 
-// callSeed sends CLUSTER NODES to the next seed if the cluster has no shards yet, or if their nodes have stopped
+// querySeed sends CLUSTER NODES to the next seed if the cluster has no shards yet, or if their nodes have stopped
 // replying, for example because all addresses have changed. It also times out the previous query.
 //
 // Rule: CL-3.
-func (c *Core) callSeed(rc *redisCluster) {
+func (c *Core) querySeed(rc *redisCluster) {
 	now := c.now.Mono
-	if rc.called != 0 && now-rc.calledAt >= seedPatience {
-		c.emitNow(Hangup{Link: rc.called})
-		c.callFailed(rc, "timed out")
+	if rc.seedLink != 0 && now-rc.seedDialedAt >= seedTimeout {
+		c.emitNow(Hangup{Link: rc.seedLink})
+		c.failSeedQuery(rc, "timed out")
 	}
 	hasFreshView := len(rc.shards) > 0 && now-rc.viewAt < 2*viewPeriod
-	if rc.called != 0 || hasFreshView {
+	if rc.seedLink != 0 || hasFreshView {
 		return
 	}
 	seed := rc.seeds[rc.nextSeed%len(rc.seeds)]
 	round := rc.nextSeed / len(rc.seeds)
 	rc.nextSeed++
-	at, ok := c.address(seed.Host, seed.Port)
+	at, ok := c.addressOrLookup(seed.Host, seed.Port)
 	if !ok || at.IP == "" {
 		return // its name is being looked up
 	}
 	at = c.names.Rotate(at, round) // a name with several IPs gets another one in each round
 	c.renewLookup(seed.Host)       // the nodes may have moved
-	rc.called, rc.calledIs, rc.calledAt = c.callAside(&rc.proto.instance, at, "-cmd", Dial{Timeout: seedPatience}), at, now
-	c.calls[rc.called] = rc
-	c.emitNow(&Send{Link: rc.called, Tag: makeTag(rc.called, 1), Cmds: [][]string{{rc.proto.rename("CLUSTER"), "NODES"}}})
+	rc.seedLink, rc.seedAddr, rc.seedDialedAt = c.dialExtraConnection(&rc.template.instance, at, "-cmd", Dial{Timeout: seedTimeout}), at, now
+	c.seedConns[rc.seedLink] = rc
+	c.emitNow(&Send{Link: rc.seedLink, Tag: makeTag(rc.seedLink, 1), Cmds: [][]string{{rc.template.commandName("CLUSTER"), "NODES"}}})
 }
 
-// endCall forgets the connection to a seed.
-func (c *Core) endCall(rc *redisCluster) {
-	delete(c.calls, rc.called)
-	rc.called = 0
+// endSeedQuery forgets the connection to a seed.
+func (c *Core) endSeedQuery(rc *redisCluster) {
+	delete(c.seedConns, rc.seedLink)
+	rc.seedLink = 0
 	c.touch(rc)
 }
 
-// callFailed ends the query of a seed that has not replied, and reports the reason.
-func (c *Core) callFailed(rc *redisCluster, why string) {
-	c.endCall(rc)
-	c.recordUnusableTopology(rc, rc.calledIs, why)
+// failSeedQuery ends the query of a seed that has not replied, and reports the reason.
+func (c *Core) failSeedQuery(rc *redisCluster, why string) {
+	c.endSeedQuery(rc)
+	c.recordUnusableTopology(rc, rc.seedAddr, why)
 }
 
 // recordUnusableTopology logs, at a limited rate, why a node's CLUSTER NODES reply is missing or unusable. While there
@@ -313,44 +313,44 @@ func (c *Core) callFailed(rc *redisCluster, why string) {
 func (c *Core) recordUnusableTopology(rc *redisCluster, at replication.Addr, why string) {
 	name := c.replicaName(at)
 	if rc.view == nil {
-		rc.noAnswer = name + ": " + why
+		rc.seedError = name + ": " + why
 	}
-	if rc.complaints.Begin(c.now.Mono, problems.Cluster, name+why) {
+	if rc.loggedProblems.Begin(c.now.Mono, problems.Cluster, name+why) {
 		c.logLine(event.LevelWarning, "Cluster '"+rc.name+"': cannot use the topology from "+name+": "+why)
 	}
 }
 
-// seedAnswer handles a seed's CLUSTER NODES reply, and closes the connection, which serves only that query.
-func (c *Core) seedAnswer(rc *redisCluster, v resp.Value) {
-	c.emitNow(Hangup{Link: rc.called})
-	c.endCall(rc)
-	c.hearNodes(rc, nil, v)
+// handleSeedReply handles a seed's CLUSTER NODES reply, and closes the connection, which serves only that query.
+func (c *Core) handleSeedReply(rc *redisCluster, v resp.Value) {
+	c.emitNow(Hangup{Link: rc.seedLink})
+	c.endSeedQuery(rc)
+	c.handleClusterNodes(rc, nil, v)
 }
 
-// askNode follows an INFO to a node with the cluster queries that are due. CLUSTER NODES replies are large, so that
+// pollClusterNode follows an INFO to a node with the cluster queries that are due. CLUSTER NODES replies are large, so that
 // query goes only to nodes whose own report is needed, and to one more node when the view needs a refresh.
 //
 // Rule: CL-11.
-func (c *Core) askNode(i *instance) {
+func (c *Core) pollClusterNode(i *instance) {
 	rc, now, cn := i.of.shard.of, c.now.Mono, &i.link.cmd
-	member, word := rc.memberToChange(i.addr), i.link.word("CLUSTER")
+	member, word := rc.writableMember(i.addr), i.link.commandName("CLUSTER")
 	// A replica's CLUSTER INFO is urgent only during an outage and while epochs are being raised.
-	if i.kind == kindMaster || now-member.stateAt >= viewPeriod || rc.troubled() || rc.raising.waits() {
-		c.sendNow(cn, pending{is: sendClusterInfo, inst: i}, []string{word, "INFO"})
+	if i.kind == kindMaster || now-member.stateAt >= viewPeriod || rc.hasMasterDown() || rc.bumps.isPending() {
+		c.sendNow(cn, pending{kind: sendClusterInfo, inst: i}, []string{word, "INFO"})
 	}
 	isReachable := i.isUpAndConnected()
 	askNodes := rc.needsOwnReport(i, member, now) || isReachable && rc.shouldRefreshViewFrom(i, now)
 	if askNodes {
-		member.askedAt = now
+		member.nodesRequestedAt = now
 		if isReachable { // otherwise another node must still refresh the view
-			rc.askedAt = now
+			rc.viewRequestedAt = now
 		}
-		c.sendNow(cn, pending{is: sendClusterNodes, inst: i}, []string{word, "NODES"})
+		c.sendNow(cn, pending{kind: sendClusterNodes, inst: i}, []string{word, "NODES"})
 	}
 	c.pollMigrations(i, askNodes)
-	if now-member.settingsAt >= settingsEvery {
+	if now-member.settingsAt >= settingsPollPeriod {
 		member.settingsAt = now
-		c.sendNow(cn, pending{is: sendClusterSettings, inst: i}, []string{i.link.word("CONFIG"), "GET", "cluster-*"})
+		c.sendNow(cn, pending{kind: sendClusterSettings, inst: i}, []string{i.link.commandName("CONFIG"), "GET", "cluster-*"})
 	}
 }
 
@@ -362,38 +362,38 @@ func (rc *redisCluster) needsOwnReport(i *instance, member *member, now time.Dur
 	m := i.of
 	if m.sdown {
 		// The node may be promoted, or may have been elected already.
-		predatesOutageOrConnection := member.toldAt <= max(m.sdownSince, i.link.cmd.triedAt)
-		if predatesOutageOrConnection || now-member.toldAt >= max(time.Second, rc.pollPeriod(rc.sweep.down)) {
+		predatesOutageOrConnection := member.nodesReportedAt <= max(m.sdownSince, i.link.cmd.dialedAt)
+		if predatesOutageOrConnection || now-member.nodesReportedAt >= max(time.Second, rc.pollPeriod(rc.sweep.down)) {
 			return true
 		}
 	}
-	hasUnexpectedRole := (i.kind == kindMaster) != (i.role == replication.Master)    // the cluster may have switched
-	awaitsRepair := member.wrongSince != never && member.toldAt <= member.wrongSince // a repair needs a fresh report
+	hasUnexpectedRole := (i.kind == kindMaster) != (i.role == replication.Master)                           // the cluster may have switched
+	awaitsRepair := member.misaddressedSince != never && member.nodesReportedAt <= member.misaddressedSince // a repair needs a fresh report
 	return m.failover.state != stateNone || hasUnexpectedRole || awaitsRepair
 }
 
 // shouldRefreshViewFrom reports whether to refresh the view from the reachable node i. After a change any node will do,
 // at most once a second. The routine refresh goes to the nodes in turn.
 func (rc *redisCluster) shouldRefreshViewFrom(i *instance, now time.Duration) bool {
-	hasChanged := rc.changedAt > rc.askedAt || rc.changedAt >= rc.viewAt
-	if hasChanged && now-rc.askedAt >= time.Second {
+	hasChanged := rc.changedAt > rc.viewRequestedAt || rc.changedAt >= rc.viewAt
+	if hasChanged && now-rc.viewRequestedAt >= time.Second {
 		return true
 	}
-	return now-rc.askedAt >= viewPeriod && rc.isNext(i)
+	return now-rc.viewRequestedAt >= viewPeriod && rc.isNextToPoll(i)
 }
 
-// isNext reports whether no reachable node has gone longer than i without a CLUSTER NODES poll. The nodes take turns
+// isNextToPoll reports whether no reachable node has gone longer than i without a CLUSTER NODES poll. The nodes take turns
 // because their views differ: each suspects other nodes of having failed.
-func (rc *redisCluster) isNext(i *instance) bool {
-	asked := rc.member(i.addr).askedAt
-	earlier := func(o *instance) bool { return o.isUpAndConnected() && rc.member(o.addr).askedAt < asked }
+func (rc *redisCluster) isNextToPoll(i *instance) bool {
+	asked := rc.member(i.addr).nodesRequestedAt
+	earlier := func(o *instance) bool { return o.isUpAndConnected() && rc.member(o.addr).nodesRequestedAt < asked }
 	return !slices.ContainsFunc(rc.shards, func(m *master) bool {
 		return earlier(&m.instance) || slices.ContainsFunc(m.replicas, func(r *replica) bool { return earlier(&r.instance) })
 	})
 }
 
-// nodeReply dispatches a node's reply to a cluster query or command.
-func (c *Core) nodeReply(i *instance, is sendKind, v resp.Value) {
+// handleNodeReply dispatches a node's reply to a cluster query or command.
+func (c *Core) handleNodeReply(i *instance, is sendKind, v resp.Value) {
 	if i.of.shard == nil {
 		return
 	}
@@ -403,27 +403,27 @@ func (c *Core) nodeReply(i *instance, is sendKind, v resp.Value) {
 	}
 	switch is {
 	case sendClusterInfo:
-		c.hearState(rc, rc.memberToChange(i.addr), v)
+		c.handleClusterInfo(rc, rc.writableMember(i.addr), v)
 	case sendClusterNodes:
-		c.hearNodes(rc, i, v)
+		c.handleClusterNodes(rc, i, v)
 	case sendClusterSelf:
-		c.hearSelf(rc, i, v)
+		c.handleOwnLine(rc, i, v)
 	case sendClusterImports:
-		c.hearImports(rc, i, v)
+		c.handleImportCount(rc, i, v)
 	case sendClusterSettings:
-		member := rc.memberToChange(i.addr)
-		member.timeout, member.partial = cluster.ParseSettings(v, member.timeout, longest)
+		member := rc.writableMember(i.addr)
+		member.timeout, member.mayServePartially = cluster.ParseSettings(v, member.timeout, maxDuration)
 	case sendClusterOrder:
-		c.orderedNode(i, v)
-	case sendClusterRaise:
-		c.raisedEpoch(rc, v)
+		c.handleClusterFailoverReply(i, v)
+	case sendClusterBumpEpoch:
+		c.handleBumpReply(rc, v)
 	case sendClusterForget:
-		c.forgotten(i, v)
+		c.handleForgetReply(i, v)
 	}
 }
 
-// hearState records a CLUSTER INFO reply. Any change in it prompts a refresh of the view.
-func (c *Core) hearState(rc *redisCluster, member *member, v resp.Value) {
+// handleClusterInfo records a CLUSTER INFO reply. Any change in it prompts a refresh of the view.
+func (c *Core) handleClusterInfo(rc *redisCluster, member *member, v resp.Value) {
 	state, ok := cluster.ParseInfo(v.Str)
 	if !ok {
 		return
@@ -432,7 +432,7 @@ func (c *Core) hearState(rc *redisCluster, member *member, v resp.Value) {
 		rc.changedAt = c.now.Mono
 	}
 	// The decisions for failed shards depend on the node's cluster_state, and wait for its first reply in an outage.
-	wasAwaited := rc.troubled() && member.stateAt <= rc.lastDownAt
+	wasAwaited := rc.hasMasterDown() && member.stateAt <= rc.lastDownAt
 	affectsDecisions := state.OK != member.state.OK || wasAwaited
 	member.state, member.stateAt = state, c.now.Mono
 	member.migratesAtomically = cluster.HasAtomicMigration(v.Str)
@@ -443,15 +443,15 @@ func (c *Core) hearState(rc *redisCluster, member *member, v resp.Value) {
 		member.refusingSince = c.now.Mono
 	}
 	if affectsDecisions {
-		c.touchLost(rc)
+		c.sweepFailedShards(rc)
 	}
 }
 
-// hearNodes merges a CLUSTER NODES reply into the view and updates the shards. The sender is i, or a seed if i is nil.
+// handleClusterNodes merges a CLUSTER NODES reply into the view and updates the shards. The sender is i, or a seed if i is nil.
 // A reply from outside the cluster is not merged, but can show that another node has taken a known address.
 //
 // Rule: CL-3, CL-12.
-func (c *Core) hearNodes(rc *redisCluster, i *instance, v resp.Value) {
+func (c *Core) handleClusterNodes(rc *redisCluster, i *instance, v resp.Value) {
 	if me, open, err := cluster.ParseSelf(v.Str); err == nil && i != nil {
 		c.noteOpenSlots(rc, i, open)
 		if c.skimNodes(rc, i, me, v.Str) {
@@ -460,7 +460,7 @@ func (c *Core) hearNodes(rc *redisCluster, i *instance, v resp.Value) {
 	}
 	rc.sweep.fullReads++
 	nodes, err := cluster.ParseNodes(v.Str)
-	at := rc.calledIs
+	at := rc.seedAddr
 	if i != nil {
 		at = i.addr
 	}
@@ -471,76 +471,76 @@ func (c *Core) hearNodes(rc *redisCluster, i *instance, v resp.Value) {
 		why = problems.Printable(v.Str)
 	case err != nil:
 		why = err.Error()
-	case !rc.told.Belongs(nodes):
+	case !rc.reports.Belongs(nodes):
 		why = "it belongs to a different cluster (if the cluster was re-created, remove it and monitor it again)"
 	}
 	if why != "" {
 		c.recordUnusableTopology(rc, at, why)
-		rc.noteWord(i, nodes, c.now.Mono)
-		c.noteStrangers(rc)
+		rc.recordOwnReport(i, nodes, c.now.Mono)
+		c.recordReplacedNodes(rc)
 		// A replica that was reset owns no slots, whatever the other nodes report, because they do not learn of a
 		// reset. A master may have been reset by mistake, which must not remove its shard.
-		if len(nodes) == 0 || i == nil || i.kind == kindMaster || !rc.told.Left(nodes, c.now.Mono) {
+		if len(nodes) == 0 || i == nil || i.kind == kindMaster || !rc.reports.Left(nodes, c.now.Mono) {
 			return
 		}
-		c.viewAnew(rc)
-		c.arrange(rc)
+		c.rebuildClusterView(rc)
+		c.reconcileShards(rc)
 		return
 	}
 	rc.viewAt = c.now.Mono
-	affectsDecisions := rc.noteWord(i, nodes, c.now.Mono)
-	if rc.told.Hear(nodes, c.now.Mono) || rc.view == nil {
-		c.viewAnew(rc)
+	affectsDecisions := rc.recordOwnReport(i, nodes, c.now.Mono)
+	if rc.reports.Hear(nodes, c.now.Mono) || rc.view == nil {
+		c.rebuildClusterView(rc)
 		affectsDecisions = true
 	}
-	c.noteStrangers(rc)
-	rc.noAnswer = ""
-	c.arrange(rc)
-	c.confirmOwners(rc)
+	c.recordReplacedNodes(rc)
+	rc.seedError = ""
+	c.reconcileShards(rc)
+	c.bumpUnprovenOwners(rc)
 	if affectsDecisions {
-		c.touchLost(rc)
+		c.sweepFailedShards(rc)
 	} else if i != nil {
 		c.touch(&i.of.node)
 	}
 }
 
-// noteWord records what i lists for itself and its master in CLUSTER NODES. It reports whether failed shards must be
+// recordOwnReport records what i lists for itself and its master in CLUSTER NODES. It reports whether failed shards must be
 // re-evaluated: the report has changed, or is the first on this connection or since the shard's master went down.
-func (rc *redisCluster) noteWord(i *instance, nodes []cluster.Node, now time.Duration) bool {
+func (rc *redisCluster) recordOwnReport(i *instance, nodes []cluster.Node, now time.Duration) bool {
 	me := cluster.Self(nodes)
 	if i == nil || me == nil {
 		return false
 	}
-	member := rc.memberToChange(i.addr)
+	member := rc.writableMember(i.addr)
 	before := *member
-	member.id, member.toldAt, member.owns, member.behind = me.ID, now, me.Owns(), cluster.FollowsNobody(nodes)
+	member.id, member.nodesReportedAt, member.ownsSlots, member.followsSlotlessMaster = me.ID, now, me.Owns(), cluster.FollowsNobody(nodes)
 	member.masterSlots = cluster.MasterSlots(nodes)
-	hasChanged := before.id != member.id || before.owns != member.owns || before.behind != member.behind ||
+	hasChanged := before.id != member.id || before.ownsSlots != member.ownsSlots || before.followsSlotlessMaster != member.followsSlotlessMaster ||
 		!slices.Equal(before.masterSlots, member.masterSlots)
-	return hasChanged || before.toldAt <= max(i.link.cmd.triedAt, i.of.sdownSince)
+	return hasChanged || before.nodesReportedAt <= max(i.link.cmd.dialedAt, i.of.sdownSince)
 }
 
-// viewAnew rebuilds the view after the merged reports have changed.
-func (c *Core) viewAnew(rc *redisCluster) {
-	rc.view = rc.told.View()
+// rebuildClusterView rebuilds the view after the merged reports have changed.
+func (c *Core) rebuildClusterView(rc *redisCluster) {
+	rc.view = rc.reports.View()
 	rc.changedAt = c.now.Mono
 }
 
 // removeCluster stops monitoring a cluster and its shards.
 func (c *Core) removeCluster(rc *redisCluster) {
-	if f := rc.forgets; f != nil {
-		rc.forgets = nil
-		c.drop(f)
-		c.refuse(f.id, textNoCluster) // its client is still waiting for a reply
+	if f := rc.pendingForget; f != nil {
+		rc.pendingForget = nil
+		c.unschedule(f)
+		c.replyError(f.id, textNoCluster) // its client is still waiting for a reply
 	}
 	for _, m := range slices.Clone(rc.shards) {
 		c.removeShard(m)
 	}
-	if rc.called != 0 {
-		c.emitNow(Hangup{Link: rc.called})
-		c.endCall(rc)
+	if rc.seedLink != 0 {
+		c.emitNow(Hangup{Link: rc.seedLink})
+		c.endSeedQuery(rc)
 	}
-	c.drop(rc)
+	c.unschedule(rc)
 	c.clusters = slices.DeleteFunc(c.clusters, func(other *redisCluster) bool { return other == rc })
 }
 
@@ -552,11 +552,11 @@ func (c *Core) removeShard(m *master) {
 	c.removeMaster(m)
 }
 
-// mentioned returns the master that a hello is about, or nil if that is unknown or ambiguous. Sentinels may have
+// masterOfHello returns the master that a hello is about, or nil if that is unknown or ambiguous. Sentinels may have
 // different labels for a shard for a while, so the address outranks the name.
 //
 // Rule: CL-9.
-func (c *Core) mentioned(h *hello.Message) *master {
+func (c *Core) masterOfHello(h *hello.Message) *master {
 	named := c.byName[h.Master]
 	of, _, isShard := strings.Cut(h.Master, "/")
 	if !isShard {
@@ -566,7 +566,7 @@ func (c *Core) mentioned(h *hello.Message) *master {
 	if rc == nil {
 		return named
 	}
-	at, ok := c.addressAsKnown(h.MasterIP, h.MasterPort)
+	at, ok := c.cachedAddress(h.MasterIP, h.MasterPort)
 	holds := func(m *master) bool { return at.Same(m.addr) || m.findReplica(at) != nil }
 	if !ok || named != nil && holds(named) {
 		return named

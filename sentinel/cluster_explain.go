@@ -23,7 +23,7 @@ func (c *Core) explainCluster(id ReqID, rc *redisCluster, asJSON bool) {
 		c.reply(id, resp.Str(string(text)))
 		return
 	}
-	e := diagnose.ClusterExplanation{Overview: overview, IsUnknown: rc.view == nil, SeedError: rc.noAnswer}
+	e := diagnose.ClusterExplanation{Overview: overview, IsUnknown: rc.view == nil, SeedError: rc.seedError}
 	for _, i := range rc.refusingMasters() {
 		e.Refusing = append(e.Refusing, c.subject(i))
 	}
@@ -50,7 +50,7 @@ func (e explainer) cluster() []status.Reason {
 		}
 	}
 	if m.sdown {
-		masters.Decision = new(c.decide(m))
+		masters.Decision = new(c.shardDecision(m))
 	}
 	return []status.Reason{masters.Reason()}
 }

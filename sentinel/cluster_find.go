@@ -13,7 +13,7 @@ import (
 //
 // Rule: CL-82.
 func (c *Core) findShard(m *master, found *diagnose.List) {
-	rc, at := m.shard.of, m.currentInstance()
+	rc, at := m.shard.of, m.announcedInstance()
 	s := diagnose.Shard{
 		ShardRef: c.shardRef(m), Subject: c.subject(&m.instance), Host: c.hostOf(&m.instance), Replicas: len(m.replicas),
 		IsRefusing: !at.sdown && rc.member(at.addr).refusingSince != never, Interruption: c.interruptionAt(at),
@@ -34,7 +34,7 @@ func (c *Core) findShard(m *master, found *diagnose.List) {
 
 // shardRef collects the names that a finding needs to advise a command for the shard.
 func (c *Core) shardRef(m *master) diagnose.ShardRef {
-	at := m.currentInstance()
+	at := m.announcedInstance()
 	ref := diagnose.ShardRef{Cluster: m.shard.of.name, Master: c.subject(at), IsSupervised: m.hasSupervisedServer()}
 	if node := m.shard.of.nodeAt(at.addr); node != nil {
 		ref.NodeID = node.ID
@@ -44,7 +44,7 @@ func (c *Core) shardRef(m *master) diagnose.ShardRef {
 
 // findClusterWide adds the findings about a cluster as a whole. The cluster must have a shard.
 func (c *Core) findClusterWide(rc *redisCluster, found *diagnose.List) {
-	options := &rc.proto.options
+	options := &rc.template.options
 	facts := diagnose.Cluster{
 		Name: rc.name, Subject: c.subject(&rc.shards[0].instance), Contact: c.subject(rc.respondingNode()), View: rc.view,
 		AlwaysTakesOver: options.ClusterTakeover == "always", RestoresRoles: options.ClusterRoles == "restore",
@@ -53,9 +53,9 @@ func (c *Core) findClusterWide(rc *redisCluster, found *diagnose.List) {
 		facts.Migrations = c.migrations(rc)
 	}
 	// Brief disagreements are normal while the cluster bus spreads a change.
-	hasLasted := func(since time.Duration) bool { return since != never && c.now.Mono-since >= strayFor }
+	hasLasted := func(since time.Duration) bool { return since != never && c.now.Mono-since >= clusterFaultGrace }
 	rc.eachNode(func(at *instance) {
-		if hasLasted(rc.member(at.addr).wrongSince) {
+		if hasLasted(rc.member(at.addr).misaddressedSince) {
 			facts.Misaddressed = append(facts.Misaddressed, c.clusterNode(rc, at))
 		}
 		if n := rc.nodeAt(at.addr); n != nil && n.Missing && !at.sdown {
@@ -63,13 +63,13 @@ func (c *Core) findClusterWide(rc *redisCluster, found *diagnose.List) {
 		}
 	})
 	// During an outage, warnings about the next failure would only distract.
-	if !rc.troubled() {
+	if !rc.hasMasterDown() {
 		for _, at := range rc.refusingMasters() {
 			if since := rc.member(at.addr).refusingSince; hasLasted(since) && c.interruptionAt(at) == nil {
 				facts.Refusing = append(facts.Refusing, diagnose.RefusingMaster{Subject: c.subject(at), For: c.now.Mono - since})
 			}
 		}
-		facts.Hosts, facts.Moves = c.clusterHosts(rc, c.outlook(rc)), c.moves(rc)
+		facts.Hosts, facts.Moves = c.clusterHosts(rc, c.outlook(rc)), c.placementMoves(rc)
 	}
 	if len(facts.Moves) > 0 {
 		for _, m := range rc.shards {
@@ -84,7 +84,7 @@ func (c *Core) clusterNode(rc *redisCluster, i *instance) diagnose.ClusterNode {
 }
 
 func (c *Core) placedShard(m *master) diagnose.PlacedShard {
-	return diagnose.PlacedShard{Name: m.name, Host: c.hostOf(m.currentInstance())}
+	return diagnose.PlacedShard{Name: m.name, Host: c.hostOf(m.announcedInstance())}
 }
 
 // busPort returns a node's cluster bus port, or the default for its client port if the view lacks the node.
@@ -95,15 +95,15 @@ func (rc *redisCluster) busPort(i *instance) int {
 	return i.addr.Port + cluster.BusAbove
 }
 
-// findUnknown adds the finding for a cluster that no node has described yet. Such a cluster may have no shard, so
+// findUnknownCluster adds the finding for a cluster that no node has described yet. Such a cluster may have no shard, so
 // findShard cannot report it.
 //
 // Rule: CL-82.
-func (c *Core) findUnknown(rc *redisCluster, found *diagnose.List) {
+func (c *Core) findUnknownCluster(rc *redisCluster, found *diagnose.List) {
 	if rc.view != nil {
 		return
 	}
-	facts := diagnose.UnknownCluster{Name: rc.name, Subject: c.subject(&rc.proto.instance), SeedError: rc.noAnswer}
+	facts := diagnose.UnknownCluster{Name: rc.name, Subject: c.subject(&rc.template.instance), SeedError: rc.seedError}
 	for _, seed := range rc.seeds {
 		facts.Seeds = append(facts.Seeds, replication.Join(seed.Host, seed.Port))
 	}
@@ -129,7 +129,7 @@ func (c *Core) interruption(rc *redisCluster, at *instance, open cluster.Migrati
 		return nil // a new master belongs to no shard until it has a slot
 	}
 	// While the former target is down, only the Sentinels know which node has replaced it.
-	return &diagnose.Interruption{Slot: open.Slot, Target: c.subject(target.of.currentInstance()), SourceID: at.of.shard.owner}
+	return &diagnose.Interruption{Slot: open.Slot, Target: c.subject(target.of.announcedInstance()), SourceID: at.of.shard.owner}
 }
 
 // interruptionAt returns the first interruption that a master reports, or nil.
@@ -150,7 +150,7 @@ func (c *Core) interruptionAt(master *instance) (first *diagnose.Interruption) {
 func (c *Core) migrations(rc *redisCluster) diagnose.Migrations {
 	all := diagnose.Migrations{OpenSlots: rc.openSlots(), UnchangedFor: c.now.Mono - rc.openChangedAt}
 	for _, m := range rc.shards {
-		at := m.currentInstance()
+		at := m.announcedInstance()
 		all.IsInterrupted = all.IsInterrupted || c.interruptionAt(at) != nil
 		if !at.sdown && (rc.member(at.addr).migratesAtomically || cluster.HasAtomicMigration(at.infoText)) {
 			all.Atomic = append(all.Atomic, c.replicaName(at.addr))

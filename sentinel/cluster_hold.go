@@ -33,31 +33,31 @@ func (rc *redisCluster) pollPeriod(n int) time.Duration {
 // Rule: CL-41, CL-42.
 func (c *Core) pollMigrations(i *instance, askedNodes bool) {
 	rc, now, cn := i.of.shard.of, c.now.Mono, &i.link.cmd
-	member := rc.memberToChange(i.addr)
+	member := rc.writableMember(i.addr)
 	// A promotion waits for a count from after the master's SDOWN, so that query ignores the rate limit.
 	isAwaited := i.of.sdown && member.importsAt <= i.of.sdownSince
 	if i.kind == kindReplica && (now-member.importsAt >= time.Second || isAwaited) {
-		c.sendNow(cn, pending{is: sendClusterImports, inst: i}, []string{i.link.word("INFO"), "commandstats"})
+		c.sendNow(cn, pending{kind: sendClusterImports, inst: i}, []string{i.link.commandName("INFO"), "commandstats"})
 	}
 	if askedNodes || i.kind != kindMaster && i.role != replication.Master {
 		return
 	}
 	period := rc.pollPeriod(len(rc.shards))
 	// A master is exempt from the budget during a migration, and until it has reported after an SDOWN or an import.
-	if len(member.open) > 0 || member.selfAt <= max(rc.lastDownAt, i.of.shard.importedAt) {
+	if len(member.open) > 0 || member.openReportedAt <= max(rc.lastDownAt, i.of.shard.importedAt) {
 		period = min(period, 10*rc.sweepPeriod())
 	}
-	if now-member.selfAt >= period {
-		c.sendNow(cn, pending{is: sendClusterSelf, inst: i}, []string{i.link.word("CLUSTER"), "NODES"})
+	if now-member.openReportedAt >= period {
+		c.sendNow(cn, pending{kind: sendClusterSelf, inst: i}, []string{i.link.commandName("CLUSTER"), "NODES"})
 	}
 }
 
-// hearSelf handles a CLUSTER NODES reply that was requested for the node's own line. The other lines are read only if
+// handleOwnLine handles a CLUSTER NODES reply that was requested for the node's own line. The other lines are read only if
 // that line contradicts the view. If the node is the shard's owner, its data set is recorded for copiedOtherNode.
-func (c *Core) hearSelf(rc *redisCluster, i *instance, v resp.Value) {
+func (c *Core) handleOwnLine(rc *redisCluster, i *instance, v resp.Value) {
 	me, open, err := cluster.ParseSelf(v.Str)
 	if n := rc.nodeAt(i.addr); err != nil || n == nil || n.ID != me.ID || !slices.Equal(n.Slots, me.Slots) {
-		c.hearNodes(rc, i, v)
+		c.handleClusterNodes(rc, i, v)
 		return
 	}
 	if me.ID == i.of.shard.owner && !i.info.Loading {
@@ -68,34 +68,34 @@ func (c *Core) hearSelf(rc *redisCluster, i *instance, v resp.Value) {
 
 // noteOpenSlots records the migrations that a node has just reported. They are kept while the node is down.
 func (c *Core) noteOpenSlots(rc *redisCluster, i *instance, open []cluster.Migration) {
-	member := rc.memberToChange(i.addr)
+	member := rc.writableMember(i.addr)
 	changed := !slices.Equal(member.open, open)
 	if changed {
 		rc.openChangedAt = c.now.Mono
 	}
-	awaited := member.selfAt <= rc.lastDownAt // promotions wait for the first report after a master's SDOWN
-	member.open, member.selfAt = open, c.now.Mono
-	if rc.troubled() && (changed || awaited) {
-		c.touchLost(rc)
+	awaited := member.openReportedAt <= rc.lastDownAt // promotions wait for the first report after a master's SDOWN
+	member.open, member.openReportedAt = open, c.now.Mono
+	if rc.hasMasterDown() && (changed || awaited) {
+		c.sweepFailedShards(rc)
 	}
 }
 
-// hearImports handles a replica's INFO commandstats. If it has received migrated keys, its master is polled for the
+// handleImportCount handles a replica's INFO commandstats. If it has received migrated keys, its master is polled for the
 // migration that they belong to.
 //
 // Rule: CL-42.
-func (c *Core) hearImports(rc *redisCluster, i *instance, v resp.Value) {
-	m, member := i.of, rc.memberToChange(i.addr)
+func (c *Core) handleImportCount(rc *redisCluster, i *instance, v resp.Value) {
+	m, member := i.of, rc.writableMember(i.addr)
 	awaited := member.importsAt <= m.sdownSince
 	imports := cluster.ImportedKeys(v.Str)
 	grew := imports > 0 && imports != member.imports
 	member.imports, member.importsAt = imports, c.now.Mono
 	if grew {
 		m.shard.importedAt = c.now.Mono
-		c.askAnew(&m.instance)
+		c.requestInfoNow(&m.instance)
 	}
 	if m.sdown && (grew || awaited) {
-		c.touchLost(rc)
+		c.sweepFailedShards(rc)
 	}
 }
 
@@ -153,7 +153,7 @@ func (c *Core) promotionRisks(rc *redisCluster, down []*master) map[*master]*clu
 	// A migration that is already known does not account for them, because a second one may have begun.
 	var unseen *cluster.Risk
 	for _, m := range down {
-		if len(down) > 1 && unseen == nil && m.shard.importedAt > rc.member(m.addr).selfAt {
+		if len(down) > 1 && unseen == nil && m.shard.importedAt > rc.member(m.addr).openReportedAt {
 			unseen = &cluster.Risk{Kind: cluster.RiskUnseenMigration, Source: m.name, Known: migrating[m.shard.owner]}
 		}
 	}
@@ -179,8 +179,8 @@ func (c *Core) slotMismatch(m *master) *cluster.Risk {
 	rc := m.shard.of
 	for _, r := range m.replicas {
 		n, member := rc.nodeAt(r.addr), rc.member(r.addr)
-		// Only a recent report of a reachable replica of the owner counts. isAstray rejects the replicas that are behind.
-		if n == nil || n.Of != m.shard.owner || r.sdown || member.behind || member.toldAt <= m.sdownSince {
+		// Only a recent report of a reachable replica of the owner counts. followsWrongMaster rejects the replicas that are behind.
+		if n == nil || n.Of != m.shard.owner || r.sdown || member.followsSlotlessMaster || member.nodesReportedAt <= m.sdownSince {
 			continue
 		}
 		if s := rc.view.ShardOf(n.Of); s != nil && member.masterSlots != nil && !slices.Equal(s.Slots, member.masterSlots) {
@@ -204,7 +204,7 @@ func (c *Core) staleReplicas(m *master) *cluster.Risk {
 	}
 	limits := d.Limits
 	for k, r := range m.replicas {
-		if r.sdown || r.role != replication.Replica || m.shard.refuses(r) {
+		if r.sdown || r.role != replication.Replica || m.shard.hasNoFailoverFlag(r) {
 			continue
 		}
 		candidate := d.replicas()[k].Candidate
@@ -274,11 +274,11 @@ func (s *shard) mayHoldOtherShard(r *replica) bool {
 	return seen && (m != r.of || ids.incomplete)
 }
 
-// unpolled names a reachable node that may know of a risk and has not reported since a master went down; "" if there
+// firstUnpolledNode names a reachable node that may know of a risk and has not reported since a master went down; "" if there
 // is none. Any surviving master can be the other end of a migration that began after the last routine poll.
 //
 // Rule: CL-41, CL-42.
-func (c *Core) unpolled(rc *redisCluster, down []*master) string {
+func (c *Core) firstUnpolledNode(rc *redisCluster, down []*master) string {
 	if len(down) == 0 || rc.view == nil {
 		return ""
 	}
@@ -298,7 +298,7 @@ func (c *Core) unpolled(rc *redisCluster, down []*master) string {
 		if owner := rc.view.Node(m.shard.owner); owner != nil && mayHaveSwitched && m.findReplica(owner.Addr) != nil {
 			at = owner.Addr
 		}
-		if rc.member(at).selfAt <= since && (!m.sdown || c.successor(m) != nil) {
+		if rc.member(at).openReportedAt <= since && (!m.sdown || c.successor(m) != nil) {
 			return c.replicaName(at)
 		}
 	}

@@ -31,7 +31,7 @@ func TestOutageCostIsLinear(t *testing.T) {
 		s.silent = true
 		s.run(seconds * time.Second)
 		require.Equal(t, shards/2, rc.sweep.down)
-		require.Contains(t, s.c.decide(rc.shards[0]).Because, "still sees a majority")
+		require.Contains(t, s.c.shardDecision(rc.shards[0]).Because, "still sees a majority")
 		require.Less(t, rc.sweep.computed-before.computed, 20*seconds, "outlooks at %d shards", shards)
 		require.Less(t, rc.sweep.fullReads-before.fullReads, 10*seconds, "whole CLUSTER NODES replies at %d shards", shards)
 		visits[shards] = s.c.visits - visited
@@ -45,7 +45,7 @@ func TestOutageCostIsLinear(t *testing.T) {
 func TestMovedReplicaIsPromotedInItsNewShard(t *testing.T) {
 	r := clusterOf(t)
 	first, third := r.c.byName["drx/0"], r.c.byName["drx/10922"]
-	require.Nil(t, r.c.mentioned(&hello.Message{Master: "drx/0", MasterIP: "10.0.0.6", MasterPort: 6379}), "a peer has seen it first")
+	require.Nil(t, r.c.masterOfHello(&hello.Message{Master: "drx/0", MasterIP: "10.0.0.6", MasterPort: 6379}), "a peer has seen it first")
 
 	text := strings.Replace(nodesText(2), "master - 0 0 1 connected 0-5460", "master,fail - 0 0 1 connected", 1)
 	text = strings.Replace(text, "slave "+nodeID(3)+" 0 0 3 connected", "master - 0 0 7 connected 0-5460", 1)
@@ -53,7 +53,7 @@ func TestMovedReplicaIsPromotedInItsNewShard(t *testing.T) {
 	r.hears(text + nodeID(7) + " 10.0.0.7:6379@16379 master - 0 0 8 connected 10922-16383\n")
 	require.Len(t, r.c.clusters[0].shards, 3)
 	require.Equal(t, []string{nodeID(6), nodeID(7)}, []string{first.shard.owner, third.shard.owner})
-	require.Equal(t, first, r.c.mentioned(&hello.Message{Master: "drx/0", MasterIP: "10.0.0.6", MasterPort: 6379}))
+	require.Equal(t, first, r.c.masterOfHello(&hello.Message{Master: "drx/0", MasterIP: "10.0.0.6", MasterPort: 6379}))
 }
 
 // A replica that has missed the end of a migration would claim the slot back.
@@ -68,9 +68,9 @@ func TestReplicaWithOutdatedSlotsIsUnsafe(t *testing.T) {
 	}
 	r.hears(migrated(2))
 	m.sdown, m.sdownSince = true, r.c.now.Mono-time.Second
-	r.c.hearNodes(rc, &m.replicas[0].instance, resp.Str(nodesText(4)))
+	r.c.handleClusterNodes(rc, &m.replicas[0].instance, resp.Str(nodesText(4)))
 	require.Contains(t, r.c.promotionRisks(rc, []*master{m})[m].String(), "lists other slots")
-	r.c.hearNodes(rc, &m.replicas[0].instance, resp.Str(migrated(4)))
+	r.c.handleClusterNodes(rc, &m.replicas[0].instance, resp.Str(migrated(4)))
 	require.Empty(t, r.c.promotionRisks(rc, []*master{m}))
 }
 
@@ -83,7 +83,7 @@ func TestFormerOwnerIsNotFollowedAfterStart(t *testing.T) {
 	former := m.replicas[0]
 	r.c.now.Mono += 2 * ownReportLasts
 	former.infoAt = r.c.now.Mono
-	r.c.hearNodes(rc, &former.instance, resp.Str(nodesText(4, 4)))
+	r.c.handleClusterNodes(rc, &former.instance, resp.Str(nodesText(4, 4)))
 	require.False(t, m.ownsShard(former))
 	m.role = replication.Replica
 	require.True(t, m.ownsShard(former), "the master has confirmed it")
@@ -105,7 +105,7 @@ func TestSelectionWaitsForNodeWithMoreData(t *testing.T) {
 		x.infoAt, x.link.lastOK, x.link.cmd.state, x.role = now, now, connUp, replication.Replica
 		x.info.Offset = int64(10 + k)
 	}
-	rc.memberToChange(m.replicas[0].addr).toldAt = now
+	rc.writableMember(m.replicas[0].addr).nodesReportedAt = now
 	m.sdown, m.sdownSince = true, now-time.Second
 	m.failover = failover{state: stateSelectSlave, stateSince: now - time.Second, electedAt: now - time.Second}
 	require.Equal(t, m.replicas[0], r.c.decision(m).replica())
@@ -120,12 +120,12 @@ func TestEpochIsRaisedOnlyAfterTakeoverIsKnown(t *testing.T) {
 	r := clusterOf(t)
 	rc := r.c.clusters[0]
 	r.hears(nodesText(4, 4))
-	rc.raising.taken = []replication.Addr{r.c.byName["drx/0"].replicas[0].addr}
+	rc.bumps.promoted = []replication.Addr{r.c.byName["drx/0"].replicas[0].addr}
 	next := r.c.byName["drx/5461"]
 	next.link.cmd.state = connUp
-	rc.memberToChange(next.addr).state.CurrentEpoch = 3
-	require.NotPanics(t, func() { r.c.raiseEpochs(rc) })
-	require.Equal(t, next.addr, rc.raising.todo[0], "it is still waiting for its turn")
+	rc.writableMember(next.addr).state.CurrentEpoch = 3
+	require.NotPanics(t, func() { r.c.bumpNextEpoch(rc) })
+	require.Equal(t, next.addr, rc.bumps.todo[0], "it is still waiting for its turn")
 }
 
 // The target of one migration starts to import a second slot, and fails together with its source.
@@ -139,7 +139,7 @@ func TestKnownMigrationDoesNotHideAnother(t *testing.T) {
 	require.NotContains(t, fmt.Sprint(c.promotionRisks(rc, down)[source]), "imported keys")
 
 	c.now.Mono += time.Second
-	c.hearImports(rc, &target.replicas[0].instance, resp.Str("cmdstat_restore-asking:calls=2,"))
+	c.handleImportCount(rc, &target.replicas[0].instance, resp.Str("cmdstat_restore-asking:calls=2,"))
 	require.Contains(t, c.promotionRisks(rc, down)[source].String(), "imported keys")
 }
 

@@ -17,8 +17,8 @@ import (
 // hears delivers a CLUSTER NODES reply to the core, as if from a seed.
 func (r *rig) hears(nodes string) {
 	r.t.Helper()
-	r.c.hearNodes(r.c.clusters[0], nil, resp.Str(nodes))
-	r.c.finish()
+	r.c.handleClusterNodes(r.c.clusters[0], nil, resp.Str(nodes))
+	r.c.finishStep()
 }
 
 // A seed's name is resolved again for each query, because nodes may have moved.
@@ -42,7 +42,7 @@ func TestSeedsAreLookedUpAgain(t *testing.T) {
 	}
 	require.NotZero(t, calls["10.0.0.1"])
 	require.NotZero(t, calls["10.0.0.2"])
-	require.Contains(t, r.c.clusters[0].noAnswer, "timed out")
+	require.Contains(t, r.c.clusters[0].seedError, "timed out")
 }
 
 // A cluster may be a single node, which does not know its own address. A node that is queried before the cluster is
@@ -106,9 +106,9 @@ func TestNodesCalledByTheirNames(t *testing.T) {
 		}
 	}
 	for _, at := range []string{"10.0.0.4:6379", "Redis4:6379"} {
-		rc.proto.options.ClusterShards = []conf.Pair{{Key: at, Value: "m1"}}
+		rc.template.options.ClusterShards = []conf.Pair{{Key: at, Value: "m1"}}
 		require.Equal(t, "m1", rc.label(&rc.view.Shards[0]))
-		moves := r.c.moves(rc)
+		moves := r.c.placementMoves(rc)
 		require.Len(t, moves, 1, at)
 		require.Equal(t, "10.0.0.4:6379", moves[0].To)
 	}
@@ -117,13 +117,13 @@ func TestNodesCalledByTheirNames(t *testing.T) {
 	m := rc.shards[0]
 	target := m.replicas[0]
 	target.info.RewritingAOF = true
-	require.Len(t, r.c.moves(rc), 1, "a routine rewrite keeps the files current")
+	require.Len(t, r.c.placementMoves(rc), 1, "a routine rewrite keeps the files current")
 	for _, code := range []string{membership.FilesOutdated, membership.DiskFull, membership.RewriteNeeded} {
 		r.c.recordConditions(m, target.addr, "", map[string]string{code: "why"})
-		require.Empty(t, r.c.moves(rc), code)
+		require.Empty(t, r.c.placementMoves(rc), code)
 	}
 	r.c.recordConditions(m, target.addr, "", nil)
-	require.Len(t, r.c.moves(rc), 1)
+	require.Len(t, r.c.placementMoves(rc), 1)
 }
 
 // Only a node that is gone may be forgotten. Another node may reply at its address by now, and a master without slots

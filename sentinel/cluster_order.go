@@ -18,35 +18,35 @@ import (
 //
 // Rule: CL-21, CL-35.
 
-// handoverTry is how long the leader waits for an election in the cluster. The server aborts it after five seconds.
-const handoverTry = 5500 * time.Millisecond
+// clusterElectionTimeout is how long the leader waits for an election in the cluster. The server aborts it after five seconds.
+const clusterElectionTimeout = 5500 * time.Millisecond
 
 // shardAttempt is the part of a failover that only a shard of a cluster has.
 type shardAttempt struct {
-	tookOver     bool // the order was TAKEOVER, which needs no votes in the cluster (CL-35)
-	switchesNode bool // the order was a switchover, which the running master coordinates (CL-40)
+	isTakeover        bool // the order was TAKEOVER, which needs no votes in the cluster (CL-35)
+	isShardSwitchover bool // the order was a switchover, which the running master coordinates (CL-40)
 }
 
-// orderNode sends CLUSTER FAILOVER to the selected replica r, and reports whether it did. Otherwise it has aborted the
+// sendClusterFailover sends CLUSTER FAILOVER to the selected replica r, and reports whether it did. Otherwise it has aborted the
 // attempt: the conditions are checked again here, because they may have changed during the Sentinels' election.
 //
 // Rule: CL-30, CL-35, CL-40.
-func (c *Core) orderNode(m *master, r *replica) bool {
+func (c *Core) sendClusterFailover(m *master, r *replica) bool {
 	f := &m.failover
 	m.shard.of.sweep.decider = nil // an order needs the current state
 	var d cluster.Decision
-	cmd := []string{m.rename("CLUSTER"), "FAILOVER"}
+	cmd := []string{m.commandName("CLUSTER"), "FAILOVER"}
 	switch {
 	// A switchover is the command without an option, for which d.Act stays Wait.
-	case f.kind.isManual() && (!m.sdown || f.want.lossless):
+	case f.kind.isManual() && (!m.sdown || f.manualOptions.lossless):
 		// The migration may have begun since the poll by which the request was accepted.
-		why := c.refuseDuringMigration(m)
+		why := c.blockingMigration(m)
 		if why != nil {
 			c.abortUnelected(m, event.LogShardFailoverAborted, "Failover of '"+m.name+"' aborted: "+why.String())
 			return false
 		}
 		d.Because = "manual switchover"
-		f.switchesNode = true
+		f.isShardSwitchover = true
 	// The operator has decided, so no hold applies. FORCE needs the votes of a majority of the masters.
 	case f.kind.isManual():
 		d.Act = cluster.TakeOver
@@ -54,11 +54,11 @@ func (c *Core) orderNode(m *master, r *replica) bool {
 			d.Act = cluster.Force
 		}
 		d.Because = "manual failover"
-		if held := c.decide(m); held.Act == cluster.Wait {
+		if held := c.shardDecision(m); held.Act == cluster.Wait {
 			d.Because += ", overriding: " + held.Because
 		}
 	default:
-		if d = c.decide(m); d.Act == cluster.Wait {
+		if d = c.shardDecision(m); d.Act == cluster.Wait {
 			c.logCoded(event.LevelNotice, event.Event{Code: event.LogShardFailoverAborted, Master: m.name}, "Failover of '"+m.name+"' aborted: "+d.Because)
 			c.event(event.FailoverAbortNotElected, &m.instance, "")
 			c.endAttempt(m)
@@ -69,16 +69,16 @@ func (c *Core) orderNode(m *master, r *replica) bool {
 	if d.Act != cluster.Wait {
 		cmd = append(cmd, d.Act.String())
 	}
-	c.mustLead(&r.instance)
+	c.assertLeadership(&r.instance)
 	c.logLine(event.LevelWarning, "Shard '"+m.name+"': "+strings.TrimSpace("CLUSTER FAILOVER "+d.Act.String())+" to "+r.name+": "+d.Because)
-	c.sendNow(&r.link.cmd, pending{is: sendClusterOrder, inst: &r.instance}, cmd)
+	c.sendNow(&r.link.cmd, pending{kind: sendClusterOrder, inst: &r.instance}, cmd)
 	if m.openReport != nil {
 		m.openReport.ClusterFailoverSent(c.now.Mono, r.name, cmd[2:]...)
 	}
 	f.notePromotionSent()
-	f.tookOver = d.Act == cluster.TakeOver
-	if f.tookOver {
-		m.shard.told, m.shard.toldAt = r.addr, c.now.Mono
+	f.isTakeover = d.Act == cluster.TakeOver
+	if f.isTakeover {
+		m.shard.takeoverTarget, m.shard.takeoverSentAt = r.addr, c.now.Mono
 	}
 	return true
 }
@@ -88,26 +88,28 @@ func (c *Core) orderNode(m *master, r *replica) bool {
 //
 // Rule: CL-35.
 func (c *Core) withdrawOrder(r *replica) {
-	if slices.ContainsFunc(r.link.cmd.pending.all(), func(p pending) bool { return p.is == sendClusterOrder }) {
-		c.renewLink(r.link)
+	if slices.ContainsFunc(r.link.cmd.pending.all(), func(p pending) bool { return p.kind == sendClusterOrder }) {
+		c.reconnectLink(r.link)
 	}
 }
 
-// awaitsNode reports whether a switchover of a shard is in progress. Meanwhile its master pauses PUBLISH, and with it
+// awaitsShardSwitchover reports whether a switchover of a shard is in progress. Meanwhile its master pauses PUBLISH, and with it
 // every later command on the same connection.
-func (f *failover) awaitsNode() bool { return f.switchesNode && f.state == stateWaitPromotion }
+func (f *failover) awaitsShardSwitchover() bool {
+	return f.isShardSwitchover && f.state == stateWaitPromotion
+}
 
-// refuseHandover returns why the running master m cannot switch over to r now, or nil. Besides a slot migration, a
+// shardSwitchoverRefusal returns why the running master m cannot switch over to r now, or nil. Besides a slot migration, a
 // recent role change of r forbids it. Redis 7.0 counts the votes of a node's last election toward its next one within
 // four node timeouts, and masters do not vote for a node that they still list as a master. Writes would then be lost,
 // or stall for five seconds.
 //
 // Rule: CL-40. docs/spec/redis/cluster-facts.md, 3.1 and 3.2.
-func (c *Core) refuseHandover(m *master, r *replica) refusal.Reason {
+func (c *Core) shardSwitchoverRefusal(m *master, r *replica) refusal.Reason {
 	if r == nil {
 		return nil
 	}
-	why := c.refuseDuringMigration(m)
+	why := c.blockingMigration(m)
 	if why != nil {
 		return refusal.Quoted("ERR " + why.String())
 	}
@@ -120,11 +122,11 @@ func (c *Core) refuseHandover(m *master, r *replica) refusal.Reason {
 	return refusal.RecentlyDemoted{Replica: r.name, Wait: left}
 }
 
-// refuseDuringMigration returns the migration that forbids a switchover of m now, or nil. Redis replicas do not
+// blockingMigration returns the migration that forbids a switchover of m now, or nil. Redis replicas do not
 // inherit open slots, so the new master would not know of the migration.
 //
 // Rule: CL-40.
-func (c *Core) refuseDuringMigration(m *master) (why *cluster.SwitchoverRefusal) {
+func (c *Core) blockingMigration(m *master) (why *cluster.SwitchoverRefusal) {
 	m.shard.of.eachOpenSlot(func(at *instance, open cluster.Migration, owners []string) {
 		if why == nil && slices.Contains(owners, m.shard.owner) {
 			why = &cluster.SwitchoverRefusal{Slot: open.Slot, Reporter: c.replicaName(at.addr)}
@@ -133,23 +135,23 @@ func (c *Core) refuseDuringMigration(m *master) (why *cluster.SwitchoverRefusal)
 	return why
 }
 
-// nodeChanged handles a node's new role. It records an election for refuseHandover, and polls the node because the
+// handleNodeRoleChange handles a node's new role. It records an election for shardSwitchoverRefusal, and polls the node because the
 // owner of the slots may have changed.
-func (c *Core) nodeChanged(i *instance, role replication.Role) {
+func (c *Core) handleNodeRoleChange(i *instance, role replication.Role) {
 	// A master that is seen for the first time may have been elected long ago.
-	if member := i.of.shard.of.memberToChange(i.addr); role == replication.Master && (i.kind == kindReplica || member.masterAt != never) {
+	if member := i.of.shard.of.writableMember(i.addr); role == replication.Master && (i.kind == kindReplica || member.masterAt != never) {
 		member.electedAt = c.now.Mono
 	}
-	c.askAnew(i)
-	c.touchOthers(i.of)
+	c.requestInfoNow(i)
+	c.sweepClusterOf(i.of)
 }
 
-// confirmOwners raises the epoch of each node that has taken over without a higher epoch than its failed master's.
+// bumpUnprovenOwners raises the epoch of each node that has taken over without a higher epoch than its failed master's.
 // The other nodes would otherwise reject its claim permanently. Redis 7.0 can elect a node that way, with old votes.
 //
 // Rule: CL-35. docs/spec/redis/cluster-facts.md, 3.1.
-func (c *Core) confirmOwners(rc *redisCluster) {
-	if rc.proto.options.ClusterFailover == "watch" {
+func (c *Core) bumpUnprovenOwners(rc *redisCluster) {
+	if rc.template.options.ClusterFailover == "watch" {
 		return
 	}
 	for _, m := range rc.shards {
@@ -158,13 +160,13 @@ func (c *Core) confirmOwners(rc *redisCluster) {
 			continue
 		}
 		for _, r := range m.replicas {
-			if !m.hasUnprovenOwner(r) || c.now.Mono-rc.member(r.addr).raisedAt < time.Second {
+			if !m.hasUnprovenOwner(r) || c.now.Mono-rc.member(r.addr).bumpedAt < time.Second {
 				continue
 			}
-			rc.memberToChange(r.addr).raisedAt = c.now.Mono
-			c.confirmOwner(m, r, rc.nodeAt(r.addr).Epoch)
+			rc.writableMember(r.addr).bumpedAt = c.now.Mono
+			c.bumpUnprovenOwner(m, r, rc.nodeAt(r.addr).Epoch)
 			// r already accepts writes, which another candidate would discard, so the attempt waits longer for it.
-			if f := &m.failover; m.hasOrdered(r) && f.promoted == r && c.now.Mono-m.shard.toldAt < raisePatience {
+			if f := &m.failover; m.hasSentTakeover(r) && f.promoted == r && c.now.Mono-m.shard.takeoverSentAt < epochSpreadTimeout {
 				f.restartPromotionWait(c.now.Mono)
 				c.touch(&m.node)
 			}
@@ -185,23 +187,23 @@ func (m *master) hasUnprovenOwner(r *replica) bool {
 	if n == nil || !n.Owns() {
 		return false
 	}
-	if rc.view.Owns(n.ID) && m.isPassedBy(n) {
+	if rc.view.Owns(n.ID) && m.isSupersededBy(n) {
 		return false // its claim is proven
 	}
 	// A node that was not m's replica when m failed is a former master with old data, and must not win the slots.
-	return m.hasOrdered(r) || r.wasOurs
+	return m.hasSentTakeover(r) || r.followedAtSDown
 }
 
-// hasOrdered reports whether this Sentinel has sent r a TAKEOVER during the current outage of m.
-func (m *master) hasOrdered(r *replica) bool {
-	return r.addr.Same(m.shard.told) && m.shard.toldAt > m.sdownSince
+// hasSentTakeover reports whether this Sentinel has sent r a TAKEOVER during the current outage of m.
+func (m *master) hasSentTakeover(r *replica) bool {
+	return r.addr.Same(m.shard.takeoverTarget) && m.shard.takeoverSentAt > m.sdownSince
 }
 
-// confirmOwner sends one CLUSTER BUMPEPOCH toward raising r above epoch, its present one. That command has an effect
+// bumpUnprovenOwner sends one CLUSTER BUMPEPOCH toward raising r above epoch, its present one. That command has an effect
 // only on a node that knows of a higher epoch than its own, so another node may have to be raised first. That must be
 // a replica, which claims nothing, or a master whose slots are undisputed. They take turns, because r may be unable
 // to reach some of them.
-func (c *Core) confirmOwner(m *master, r *replica, epoch uint64) {
+func (c *Core) bumpUnprovenOwner(m *master, r *replica, epoch uint64) {
 	rc, at := m.shard.of, &r.instance
 	if rc.member(r.addr).state.CurrentEpoch <= epoch {
 		rc.eachNode(func(i *instance) {
@@ -212,73 +214,73 @@ func (c *Core) confirmOwner(m *master, r *replica, epoch uint64) {
 			if i.role != replication.Replica && !rc.view.Owns(n.ID) {
 				return // a higher epoch could give it the slots of another node
 			}
-			last, other := rc.member(i.addr).raisedAt, rc.member(at.addr).raisedAt
+			last, other := rc.member(i.addr).bumpedAt, rc.member(at.addr).bumpedAt
 			if last < other || last == other && i.role == replication.Replica {
 				at = i
 			}
 		})
-		rc.memberToChange(at.addr).raisedAt = c.now.Mono
+		rc.writableMember(at.addr).bumpedAt = c.now.Mono
 	}
-	c.askAnew(&r.instance) // to learn which epoch it knows afterwards
+	c.requestInfoNow(&r.instance) // to learn which epoch it knows afterwards
 	c.logLine(event.LevelWarning, "Shard '"+m.name+"': CLUSTER BUMPEPOCH to "+c.replicaName(at.addr)+": "+r.name+" took over with an outdated epoch")
-	c.sendNow(&at.link.cmd, pending{is: sendClusterRaise, inst: at}, []string{at.link.word("CLUSTER"), "BUMPEPOCH"})
+	c.sendNow(&at.link.cmd, pending{kind: sendClusterBumpEpoch, inst: at}, []string{at.link.commandName("CLUSTER"), "BUMPEPOCH"})
 }
 
-// orderPause is the pause after a failed attempt. A master votes for the replicas of a failed master only once in two
+// shardRetryPause is the pause after a failed attempt. A master votes for the replicas of a failed master only once in two
 // node timeouts, so an earlier attempt could not win.
-func (c *Core) orderPause(rc *redisCluster) time.Duration {
+func (c *Core) shardRetryPause(rc *redisCluster) time.Duration {
 	return 2*c.outlook(rc).Timeout() + time.Second
 }
 
-// raising is the state of the epoch bumps that follow takeovers. A takeover's epoch is one above the highest that its
+// epochBumps is the state of the epoch bumps that follow takeovers. A takeover's epoch is one above the highest that its
 // node knows. A former master whose epoch rose unnoticed could return with an equal one and reclaim its slots with old
 // data. After the last takeover, the other masters and then the promoted nodes therefore get CLUSTER BUMPEPOCH in turn.
 //
 // Rule: CL-37.
-type raising struct {
-	taken []replication.Addr // the nodes that have taken over by this Sentinel's order
-	todo  []replication.Addr // the nodes still to be raised, in order; nil until that is planned
-	epoch uint64             // the epoch that the next node must know of first
-	since time.Duration      // when the wait for that began
+type epochBumps struct {
+	promoted []replication.Addr // the nodes that have taken over by this Sentinel's order
+	todo     []replication.Addr // the nodes still to be raised, in order; nil until that is planned
+	epoch    uint64             // the epoch that the next node must know of first
+	since    time.Duration      // when the wait for that began
 }
 
-// waits reports whether epochs remain to be raised.
-func (bumps *raising) waits() bool { return len(bumps.taken) > 0 }
+// isPending reports whether epochs remain to be raised.
+func (bumps *epochBumps) isPending() bool { return len(bumps.promoted) > 0 }
 
-// raisePatience is how long a node may take to learn of another node's epoch.
-const raisePatience = 5 * time.Second
+// epochSpreadTimeout is how long a node may take to learn of another node's epoch.
+const epochSpreadTimeout = 5 * time.Second
 
-// tookOver schedules the epoch bumps if r was promoted by TAKEOVER. Bumps that are in progress start over, so that r
+// scheduleEpochBumps schedules the epoch bumps if r was promoted by TAKEOVER. Bumps that are in progress start over, so that r
 // is included.
-func (c *Core) tookOver(m *master, r *replica) {
-	if m.shard == nil || !m.failover.tookOver {
+func (c *Core) scheduleEpochBumps(m *master, r *replica) {
+	if m.shard == nil || !m.failover.isTakeover {
 		return
 	}
-	bumps := &m.shard.of.raising
-	bumps.taken = append(bumps.taken, r.addr)
+	bumps := &m.shard.of.bumps
+	bumps.promoted = append(bumps.promoted, r.addr)
 	bumps.todo = nil
 	c.touch(m.shard.of)
 }
 
-// raiseEpochs sends CLUSTER BUMPEPOCH to the next node, when that is due. It waits while any shard can still be failed
+// bumpNextEpoch sends CLUSTER BUMPEPOCH to the next node, when that is due. It waits while any shard can still be failed
 // over, because a new epoch would restart the cluster's elections.
-func (c *Core) raiseEpochs(rc *redisCluster) {
-	bumps := &rc.raising
-	awaitsFailover := func(m *master) bool { return m.failover.state != stateNone || m.odown && c.someEligible(m) }
-	if !bumps.waits() || slices.ContainsFunc(rc.shards, awaitsFailover) {
+func (c *Core) bumpNextEpoch(rc *redisCluster) {
+	bumps := &rc.bumps
+	awaitsFailover := func(m *master) bool { return m.failover.state != stateNone || m.odown && c.hasEligibleReplica(m) }
+	if !bumps.isPending() || slices.ContainsFunc(rc.shards, awaitsFailover) {
 		return
 	}
 	if bumps.todo == nil {
-		bumps.todo, bumps.epoch, bumps.since = rc.toRaise(c), 0, c.now.Mono
+		bumps.todo, bumps.epoch, bumps.since = rc.bumpOrder(c), 0, c.now.Mono
 		// The first node must know the epochs of the takeovers, or it would only draw level with them.
-		for _, a := range bumps.taken {
+		for _, a := range bumps.promoted {
 			if n := rc.nodeAt(a); n != nil {
 				bumps.epoch = max(bumps.epoch, n.Epoch)
 			}
 		}
 	}
 	if len(bumps.todo) == 0 {
-		*bumps = raising{}
+		*bumps = epochBumps{}
 		return
 	}
 	i := rc.instanceAt(bumps.todo[0])
@@ -287,20 +289,20 @@ func (c *Core) raiseEpochs(rc *redisCluster) {
 		return
 	}
 	// A node rises above the previous one only if it knows that one's epoch.
-	if rc.member(i.addr).state.CurrentEpoch < bumps.epoch && c.now.Mono-bumps.since < raisePatience {
-		c.askAnew(i)
+	if rc.member(i.addr).state.CurrentEpoch < bumps.epoch && c.now.Mono-bumps.since < epochSpreadTimeout {
+		c.requestInfoNow(i)
 		return
 	}
 	bumps.todo, bumps.since = bumps.todo[1:], c.now.Mono
-	c.sendNow(&i.link.cmd, pending{is: sendClusterRaise, inst: i}, []string{i.link.word("CLUSTER"), "BUMPEPOCH"})
+	c.sendNow(&i.link.cmd, pending{kind: sendClusterBumpEpoch, inst: i}, []string{i.link.commandName("CLUSTER"), "BUMPEPOCH"})
 }
 
-// toRaise lists the nodes whose epochs are to be raised, in order. The promoted nodes come last, to end up highest.
-func (rc *redisCluster) toRaise(c *Core) (todo []replication.Addr) {
+// bumpOrder lists the nodes whose epochs are to be raised, in order. The promoted nodes come last, to end up highest.
+func (rc *redisCluster) bumpOrder(c *Core) (todo []replication.Addr) {
 	for _, m := range rc.shards {
-		a := m.current()
+		a := m.announcedAddr()
 		// A master that was reset is still listed as an owner elsewhere. A new epoch would take the slots from the real one.
-		if rc.ownsAt(a) && c.sight(m.currentInstance()) == cluster.Up && !slices.ContainsFunc(rc.raising.taken, a.Same) {
+		if rc.ownsAt(a) && c.nodeLiveness(m.announcedInstance()) == cluster.Up && !slices.ContainsFunc(rc.bumps.promoted, a.Same) {
 			todo = append(todo, a)
 		}
 	}
@@ -310,7 +312,7 @@ func (rc *redisCluster) toRaise(c *Core) (todo []replication.Addr) {
 			todo = append(todo, i.addr)
 		}
 	})
-	return append(todo, rc.raising.taken...)
+	return append(todo, rc.bumps.promoted...)
 }
 
 // instanceAt returns the monitored node at an address, or nil if no shard has one there.
@@ -323,12 +325,12 @@ func (rc *redisCluster) instanceAt(a replication.Addr) (found *instance) {
 	return found
 }
 
-// raisedEpoch handles the reply to CLUSTER BUMPEPOCH. The next node must learn the reported epoch first.
-func (c *Core) raisedEpoch(rc *redisCluster, v resp.Value) {
+// handleBumpReply handles the reply to CLUSTER BUMPEPOCH. The next node must learn the reported epoch first.
+func (c *Core) handleBumpReply(rc *redisCluster, v resp.Value) {
 	epoch, ok := cluster.ParseBumpReply(v.Str)
 	if !ok {
 		c.logLine(event.LevelWarning, "Cluster '"+rc.name+"': CLUSTER BUMPEPOCH was refused: "+problems.Printable(v.Str))
 		return
 	}
-	rc.raising.epoch = max(rc.raising.epoch, epoch)
+	rc.bumps.epoch = max(rc.bumps.epoch, epoch)
 }

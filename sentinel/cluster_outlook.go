@@ -9,40 +9,42 @@ import (
 	"gosentinel/replication"
 )
 
-// sight classifies a node for the takeover decision. An Up node votes in the cluster's elections. A Dead one has no
+// nodeLiveness classifies a node for the takeover decision. An Up node votes in the cluster's elections. A Dead one has no
 // process, so it cannot accept writes. A Silent one may still be serving behind a network partition.
-func (c *Core) sight(i *instance) cluster.Sight {
+func (c *Core) nodeLiveness(i *instance) cluster.Sight {
 	l := i.link
 	switch {
 	case !i.sdown:
 		return cluster.Up
 	case i.kind == kindMaster && i.of.hasOtherNode():
 		return cluster.Dead // another process has its address
-	case i.kind == kindMaster && c.onlyVotes(i.of):
+	case i.kind == kindMaster && c.isDownButVoting(i.of):
 		return cluster.Up
 	// A refused connection shows that no process listens. That evidence lasts until the next attempt is overdue.
-	case l.cmd.state != connUp && l.refusedAt != never && c.now.Mono-l.refusedAt <= 2*c.params.PingPeriod+tickEvery:
+	case l.cmd.state != connUp && l.refusedAt != never && c.now.Mono-l.refusedAt <= 2*c.params.PingPeriod+tickPeriod:
 		return cluster.Dead
 	}
 	return cluster.Silent
 }
 
-// unproven reports whether a node has not replied since its shard changed master. A switch restarts
+// hasNoReplySinceSwitch reports whether a node has not replied since its shard changed master. A switch restarts
 // the down-after timers, so even a node that has long been unresponsive is not SDOWN yet.
-func (c *Core) unproven(i *instance) bool { return !i.sdown && i.link.lastReply <= i.of.switched.at }
+func (c *Core) hasNoReplySinceSwitch(i *instance) bool {
+	return !i.sdown && i.link.lastReply <= i.of.switched.at
+}
 
-// doubtful reports whether a node that is not SDOWN may already be unreachable, so that no decision should rely on it.
-func (c *Core) doubtful(i *instance) bool {
+// mayBeUnreachable reports whether a node that is not SDOWN may already be unreachable, so that no decision should rely on it.
+func (c *Core) mayBeUnreachable(i *instance) bool {
 	if i.sdown {
 		return false
 	}
-	isReplyLate := i.link.waits && c.now.Mono-i.link.pendingSince > min(c.params.PingPeriod, i.of.downAfter)/2
-	return !i.connected() || c.unproven(i) || isReplyLate
+	isReplyLate := i.link.isPingPending && c.now.Mono-i.link.pendingSince > min(c.params.PingPeriod, i.of.downAfter)/2
+	return !i.connected() || c.hasNoReplySinceSwitch(i) || isReplyLate
 }
 
 // mayBeIsolated reports whether a node could be serving clients that this Sentinel cannot see.
 func (c *Core) mayBeIsolated(i *instance) bool {
-	return c.sight(i) == cluster.Silent || c.doubtful(i)
+	return c.nodeLiveness(i) == cluster.Silent || c.mayBeUnreachable(i)
 }
 
 // unreachableOwner returns the replica that the cluster has promoted in place of m, if it stopped
@@ -75,7 +77,7 @@ type stateReplies struct {
 //
 // Rule: CL-31 to CL-33.
 func (c *Core) outlook(rc *redisCluster) *cluster.Outlook {
-	options := &rc.proto.options
+	options := &rc.template.options
 	o := &cluster.Outlook{
 		Level: cluster.LevelNamed(options.ClusterFailover), Always: options.ClusterTakeover == "always",
 		Now: c.now.Mono, ReturnedAt: rc.returnedAt, Shards: make([]cluster.Lookout, 0, len(rc.shards)),
@@ -84,12 +86,12 @@ func (c *Core) outlook(rc *redisCluster) *cluster.Outlook {
 	rc.eachNode(func(i *instance) {
 		member := rc.member(i.addr)
 		o.NodeTimeout = max(o.NodeTimeout, member.timeout)
-		switch c.sight(i) {
+		switch c.nodeLiveness(i) {
 		case cluster.Silent:
-			o.Partial = o.Partial || member.partial
+			o.Partial = o.Partial || member.mayServePartially
 		case cluster.Up:
 			replies.newest = max(replies.newest, member.stateAt)
-			if i.isUpAndConnected() && !i.link.unwell {
+			if i.isUpAndConnected() && !i.link.lacksPong {
 				replies.oldest = min(replies.oldest, member.stateAt)
 			}
 			if member.state.OK && member.stateAt > replies.newestOK {
@@ -100,7 +102,7 @@ func (c *Core) outlook(rc *redisCluster) *cluster.Outlook {
 	// A shard that the cluster has switched is not down, even if this Sentinel still needs votes to follow it.
 	down := slices.DeleteFunc(slices.Clone(rc.shards), func(m *master) bool { return !m.sdown || c.successor(m) != nil })
 	risks := c.promotionRisks(rc, down)
-	o.Unpolled = c.unpolled(rc, down)
+	o.Unpolled = c.firstUnpolledNode(rc, down)
 	for _, m := range rc.shards {
 		s := c.shardOutlook(m)
 		s.Unsafe = risks[m]
@@ -126,12 +128,12 @@ func (c *Core) shardOutlook(m *master) cluster.Lookout {
 		}
 	}
 	// Other shards wait for a promising one, which must not last through the long pause after a failed attempt.
-	isBackingOff := m.election.long && m.election.pauseUntil > c.now.Mono
+	isBackingOff := m.election.pauseAfterFailure && m.election.pauseUntil > c.now.Mono
 	s := cluster.Lookout{
-		Name: m.name, Master: c.sight(at), SilentAt: m.sdownSince - m.shortestSilence(),
+		Name: m.name, Master: c.nodeLiveness(at), SilentAt: m.sdownSince - m.shortestSilence(),
 		HeardAt: min(m.link.lastReply, rc.replacedAt(m.addr)), // replies of another node at its address do not count
 		Lost:    lost, Stranded: m.shard.stranded,
-		Promising: lost && c.someEligible(m) && !isBackingOff, Doubtful: c.doubtful(at),
+		Promising: lost && c.hasEligibleReplica(m) && !isBackingOff, Doubtful: c.mayBeUnreachable(at),
 	}
 	if at.sdown {
 		s.Unfit, s.Replaced = c.respondsUnfit(m), m.isReplaced()
@@ -150,8 +152,8 @@ func (c *Core) shardOutlook(m *master) cluster.Lookout {
 		// If this Sentinel was isolated first, its peers were in contact with the master for longer.
 		s.HeardAt = max(s.HeardAt, m.odownSince-m.shortestSilence())
 	}
-	if r := m.findReplica(m.shard.told); r != nil && c.sight(&r.instance) == cluster.Silent {
-		s.OrderedAt = m.shard.toldAt // it may have taken over, and be serving
+	if r := m.findReplica(m.shard.takeoverTarget); r != nil && c.nodeLiveness(&r.instance) == cluster.Silent {
+		s.OrderedAt = m.shard.takeoverSentAt // it may have taken over, and be serving
 	}
 	if k := slices.IndexFunc(m.replicas, m.hasUnprovenOwner); k >= 0 {
 		s.Taken = m.replicas[k].name

@@ -19,7 +19,7 @@ func respondingCluster(t *testing.T) (*Core, *redisCluster, *master) {
 	rc := c.clusters[0]
 	rc.eachNode(func(i *instance) {
 		markResponding(c, i)
-		node := rc.memberToChange(i.addr)
+		node := rc.writableMember(i.addr)
 		node.state.OK = true
 		node.stateAt = c.now.Mono
 	})
@@ -31,8 +31,8 @@ func markResponding(c *Core, i *instance) {
 	i.link.cmd.state = connUp
 	i.link.lastOK = c.now.Mono
 	i.link.lastReply = c.now.Mono
-	i.link.waits = false
-	i.link.unwell = false
+	i.link.isPingPending = false
+	i.link.lacksPong = false
 }
 
 // A node that may be isolated may also still serve writes, which must delay a takeover.
@@ -47,7 +47,7 @@ func TestNodeMayBeIsolatedBeforeSDOWN(t *testing.T) {
 	})
 	t.Run("overdue reply", func(t *testing.T) {
 		c, rc, m := respondingCluster(t)
-		m.link.waits = true
+		m.link.isPingPending = true
 		m.link.pendingSince = c.now.Mono - time.Second
 		require.True(t, c.outlook(rc).Shards[0].Silent)
 	})
@@ -61,7 +61,7 @@ func TestTakeoverAwaitsTheStateOfEveryReachableNode(t *testing.T) {
 		m.sdownSince = c.now.Mono - time.Millisecond
 		require.True(t, c.outlook(rc).Shards[0].Answered)
 
-		late := rc.memberToChange(c.byName["drx/5461"].addr)
+		late := rc.writableMember(c.byName["drx/5461"].addr)
 		late.state.OK = wasOK
 		late.stateAt = m.sdownSince - time.Second
 		require.False(t, c.outlook(rc).Shards[0].Answered, "last state was ok: %v", wasOK)
@@ -73,9 +73,9 @@ func TestOwnerMustReportItsSlotsItself(t *testing.T) {
 	c, rc, m := respondingCluster(t)
 	m.role = replication.Replica
 	owner := m.replicas[0]
-	c.hearNodes(rc, &c.byName["drx/5461"].instance, resp.Str(nodesText(2, 4)))
+	c.handleClusterNodes(rc, &c.byName["drx/5461"].instance, resp.Str(nodesText(2, 4)))
 	require.False(t, m.ownsShard(owner))
-	c.hearNodes(rc, &owner.instance, resp.Str(nodesText(4, 4)))
+	c.handleClusterNodes(rc, &owner.instance, resp.Str(nodesText(4, 4)))
 	require.True(t, m.ownsShard(owner))
 }
 
@@ -90,7 +90,7 @@ func TestShardWithANewOwnerIsNotLost(t *testing.T) {
 	owner := m.replicas[0]
 	owner.role = replication.Master
 	owner.info.Role = replication.Master
-	c.hearNodes(rc, &owner.instance, resp.Str(nodesText(4, 4)))
+	c.handleClusterNodes(rc, &owner.instance, resp.Str(nodesText(4, 4)))
 	require.False(t, c.outlook(rc).Shards[0].Lost)
 }
 
@@ -103,9 +103,9 @@ func TestEpochOfMasterWithoutSlotsIsNotRaised(t *testing.T) {
 	reset.role = replication.Master
 	for range 6 { // the nodes take turns
 		c.now.Mono += time.Second
-		c.confirmOwner(m, m.replicas[0], 1)
+		c.bumpUnprovenOwner(m, m.replicas[0], 1)
 	}
-	require.Equal(t, never, rc.member(reset.addr).raisedAt)
+	require.Equal(t, never, rc.member(reset.addr).bumpedAt)
 }
 
 // Rule: CL-36.
@@ -113,15 +113,15 @@ func TestReconnectedNodeMustReportItsMasterAgain(t *testing.T) {
 	c, rc, m := respondingCluster(t)
 	m.sdown = true
 	m.sdownSince = c.now.Mono - time.Second
-	rc.askedAt = c.now.Mono
+	rc.viewRequestedAt = c.now.Mono
 	r := m.replicas[0]
-	rc.memberToChange(r.addr).toldAt = c.now.Mono - 2*time.Millisecond
-	require.True(t, c.fresh(m, r))
+	rc.writableMember(r.addr).nodesReportedAt = c.now.Mono - 2*time.Millisecond
+	require.True(t, c.hasFreshInfo(m, r))
 
-	r.link.cmd.triedAt = c.now.Mono - time.Millisecond
-	require.False(t, c.fresh(m, r))
-	c.askNode(&r.instance)
-	require.Equal(t, c.now.Mono, rc.member(r.addr).askedAt)
+	r.link.cmd.dialedAt = c.now.Mono - time.Millisecond
+	require.False(t, c.hasFreshInfo(m, r))
+	c.pollClusterNode(&r.instance)
+	require.Equal(t, c.now.Mono, rc.member(r.addr).nodesRequestedAt)
 }
 
 // Rule: CL-52.
@@ -129,28 +129,28 @@ func TestBriefChangeRestartsTheWaitForFailback(t *testing.T) {
 	for name, change := range map[string]func(*Core, *master){
 		"epoch": func(_ *Core, m *master) {
 			rc := m.shard.of
-			rc.eachNode(func(i *instance) { rc.memberToChange(i.addr).state.CurrentEpoch++ })
+			rc.eachNode(func(i *instance) { rc.writableMember(i.addr).state.CurrentEpoch++ })
 		},
 		"switch": func(c *Core, m *master) { m.switched.at = c.now.Mono },
 		"role": func(c *Core, m *master) {
 			m.replicas[0].info.Role = replication.Master
-			c.learn(&m.replicas[0].instance)
+			c.applyInfo(&m.replicas[0].instance)
 		},
 		"restart": func(c *Core, m *master) {
 			m.runID = peerID(0)
 			m.info = replication.Info{Role: replication.Master, RunID: peerID(1)}
-			c.learn(&m.instance)
+			c.applyInfo(&m.instance)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, rc, m := respondingCluster(t)
-			c.tend(rc)
+			c.runUpkeep(rc)
 			c.now.Mono += time.Second
-			c.tend(rc)
-			require.Equal(t, c.now.Mono-time.Second, rc.tending.calmSince)
+			c.runUpkeep(rc)
+			require.Equal(t, c.now.Mono-time.Second, rc.upkeep.stableSince)
 			change(c, m)
-			c.tend(rc)
-			require.Equal(t, c.now.Mono, rc.tending.calmSince)
+			c.runUpkeep(rc)
+			require.Equal(t, c.now.Mono, rc.upkeep.stableSince)
 		})
 	}
 }
@@ -166,7 +166,7 @@ func TestRemovingANodeReschedulesTheOtherReplicas(t *testing.T) {
 	c.newReplica(m, gone)
 	kept := &m.replicas[0].instance
 	require.False(t, slices.Contains(c.work, node(kept)))
-	c.arrangeNodes(m, &m.shard.of.view.Shards[0])
+	c.reconcileShardNodes(m, &m.shard.of.view.Shards[0])
 	require.Len(t, m.replicas, 1)
 	require.True(t, slices.Contains(c.work, node(kept)))
 }
@@ -175,8 +175,8 @@ func TestRemovingANodeReschedulesTheOtherReplicas(t *testing.T) {
 func TestFollowingAnOlderOwnerDoesNotHideTheCurrentOne(t *testing.T) {
 	c, rc, older := respondingCluster(t)
 	m := c.byName["drx/5461"]
-	c.notePassed(m, older.addr)
-	require.Less(t, m.shard.passed, rc.view.ShardOf(m.shard.owner).Epoch)
+	c.recordShardSwitch(m, older.addr)
+	require.Less(t, m.shard.epochAtSwitch, rc.view.ShardOf(m.shard.owner).Epoch)
 }
 
 // The cluster replaces a crashed master, and the new one is isolated before this Sentinel polls it.
@@ -191,7 +191,7 @@ func TestIsolatedOwnerMayServe(t *testing.T) {
 	m.replicas[0].sdown = true
 	require.Equal(t, cluster.Dead, c.outlook(rc).Shards[0].Master)
 
-	c.hearNodes(rc, nil, resp.Str(nodesText(2, 4)))
+	c.handleClusterNodes(rc, nil, resp.Str(nodesText(2, 4)))
 	shard := c.outlook(rc).Shards[0]
 	require.Equal(t, cluster.Silent, shard.Master)
 	require.Equal(t, m.replicas[0].link.lastReply, shard.HeardAt)

@@ -27,7 +27,7 @@ func (c *Core) ClusterOverviews(from, n int) []status.ClusterOverview {
 
 func (c *Core) clusterOverview(rc *redisCluster) status.ClusterOverview {
 	o := c.outlook(rc)
-	overview := status.ClusterOverview{Name: rc.name, Failover: rc.proto.options.ClusterFailover, Shards: []string{}, Needed: len(rc.shards)/2 + 1, Hosts: c.clusterHosts(rc, o)}
+	overview := status.ClusterOverview{Name: rc.name, Failover: rc.template.options.ClusterFailover, Shards: []string{}, Needed: len(rc.shards)/2 + 1, Hosts: c.clusterHosts(rc, o)}
 	for _, s := range o.Shards {
 		overview.Shards = append(overview.Shards, s.Name)
 		if s.Master == cluster.Up {
@@ -36,7 +36,7 @@ func (c *Core) clusterOverview(rc *redisCluster) status.ClusterOverview {
 	}
 	rc.eachNode(func(i *instance) {
 		overview.Nodes++
-		if c.sight(i) == cluster.Up {
+		if c.nodeLiveness(i) == cluster.Up {
 			overview.NodesUp++
 		}
 	})
@@ -44,16 +44,16 @@ func (c *Core) clusterOverview(rc *redisCluster) status.ClusterOverview {
 		overview.Covered, overview.Open = rc.view.Covered, len(rc.openSlots())
 	}
 	overview.State = cluster.Census{
-		View: rc.view, Masters: len(rc.shards), Up: overview.Up, Refusing: len(rc.refusingMasters()), HasUnfitMaster: slices.ContainsFunc(rc.shards, c.onlyVotes),
+		View: rc.view, Masters: len(rc.shards), Up: overview.Up, Refusing: len(rc.refusingMasters()), HasUnfitMaster: slices.ContainsFunc(rc.shards, c.isDownButVoting),
 		HasFailover: slices.ContainsFunc(rc.shards, func(m *master) bool { return m.failover.state != stateNone }),
 	}.State()
 	return overview
 }
 
-// mayInherit reports whether a replica that is up counts as promotable when the loss of a host is assessed. Only a
+// countsAsPromotable reports whether a replica that is up counts as promotable when the loss of a host is assessed. Only a
 // report on its current connection counts against it, so that a reconnect raises no false alarm.
-func (c *Core) mayInherit(r *replica) bool {
-	return !r.connected() || r.infoAt <= r.link.cmd.triedAt || c.decision(r.of).of(r).Rejection == ""
+func (c *Core) countsAsPromotable(r *replica) bool {
+	return !r.connected() || r.infoAt <= r.link.cmd.dialedAt || c.decision(r.of).reportOf(r).Rejection == ""
 }
 
 // clusterHosts returns the hosts of a cluster's nodes, by name, with what the loss of each would mean now.
@@ -65,17 +65,17 @@ func (c *Core) clusterHosts(rc *redisCluster, o *cluster.Outlook) []status.Clust
 		return survey.Hosts()
 	}
 	rc.eachNode(func(i *instance) {
-		n := diagnose.HostedNode{Host: c.hostOf(i), Shard: i.of.name, IsMaster: i == i.of.currentInstance(), IsUp: c.sight(i) == cluster.Up}
-		n.IsIdle = n.IsUp && !n.IsMaster && i.replica != nil && !c.mayInherit(i.replica)
-		n.IsLocal = c.announcedHost() == i.addr.IP || c.ownIPs[i.addr.IP]
+		n := diagnose.HostedNode{Host: c.hostOf(i), Shard: i.of.name, IsMaster: i == i.of.announcedInstance(), IsUp: c.nodeLiveness(i) == cluster.Up}
+		n.IsIdle = n.IsUp && !n.IsMaster && i.replica != nil && !c.countsAsPromotable(i.replica)
+		n.IsLocal = c.announcedHost() == i.addr.IP || c.localIPs[i.addr.IP]
 		survey.AddNode(n)
 	})
 	first := rc.shards[0] // all shards have the same Sentinels
-	rescuers := diagnose.Rescuers{Electorate: c.electorate(first), Cluster: rc.name, IsWatchOnly: rc.proto.options.ClusterFailover == "watch"}
+	rescuers := diagnose.Rescuers{Electorate: c.electorate(first), Cluster: rc.name, IsWatchOnly: rc.template.options.ClusterFailover == "watch"}
 	for _, p := range first.peers {
 		host := c.hostOf(&p.instance)
-		survey.AddPeer(host, !p.sdown && !p.mute())
-		if p.sdown && p.counts() {
+		survey.AddPeer(host, !p.sdown && !p.isDisplaced())
+		if p.sdown && p.countsAsVoter() {
 			rescuers.DownPeers = append(rescuers.DownPeers, diagnose.PlacedPeer{Address: c.replicaName(p.addr), Host: host})
 		}
 	}

@@ -21,49 +21,49 @@ import (
 // repairing outdated addresses, and removing dead nodes.
 
 const (
-	moveCalm  = time.Minute      // how long the cluster must be stable before a master is moved (CL-52)
-	strayFor  = 10 * time.Second // how long a fault must last before it is reported or repaired (CL-62, CL-63)
-	mendAgain = 30 * time.Second // the least time between two repairs of one node
+	stableBeforeMove      = time.Minute      // how long the cluster must be stable before a master is moved (CL-52)
+	clusterFaultGrace     = 10 * time.Second // how long a fault must last before it is reported or repaired (CL-62, CL-63)
+	clusterRepairInterval = 30 * time.Second // the least time between two repairs of one node
 )
 
-// tending is the state that paces the restoration of roles.
-type tending struct {
-	calmSince time.Duration // since when the cluster has been stable; never if it is not
-	epoch     uint64        // the cluster's current epoch during that time
-	moves     cluster.MovePacer
+// upkeepState is the state that paces the restoration of roles.
+type upkeepState struct {
+	stableSince time.Duration // since when the cluster has been stable; never if it is not
+	epoch       uint64        // the cluster's current epoch during that time
+	moves       cluster.MovePacer
 }
 
-// tend tracks how long the cluster has been stable, repairs addresses, and restores roles after a stable minute.
+// runUpkeep tracks how long the cluster has been stable, repairs addresses, and restores roles after a stable minute.
 //
 // Rule: CL-50 to CL-55, CL-62, CL-63.
-func (c *Core) tend(rc *redisCluster) {
-	upkeep, options := &rc.tending, &rc.proto.options
-	switched := func(m *master) bool { return m.switched.at > upkeep.calmSince }
-	switch epoch, calm := c.isCalm(rc); {
+func (c *Core) runUpkeep(rc *redisCluster) {
+	upkeep, options := &rc.upkeep, &rc.template.options
+	switched := func(m *master) bool { return m.switched.at > upkeep.stableSince }
+	switch epoch, calm := c.isClusterStable(rc); {
 	case !calm:
-		upkeep.calmSince = never
+		upkeep.stableSince = never
 	// A switch between two polls shows only as a new epoch of the nodes, or in another Sentinel's hello.
-	case upkeep.calmSince == never || epoch != upkeep.epoch || slices.ContainsFunc(rc.shards, switched):
-		upkeep.calmSince, upkeep.epoch = c.now.Mono, epoch
+	case upkeep.stableSince == never || epoch != upkeep.epoch || slices.ContainsFunc(rc.shards, switched):
+		upkeep.stableSince, upkeep.epoch = c.now.Mono, epoch
 	}
 	// Every Sentinel tracks the faults, for its findings, but only one sends commands.
-	act := c.tends(rc)
-	c.mend(rc, act)
+	act := c.isUpkeepLeader(rc)
+	c.repairAddresses(rc, act)
 	restoresRoles := options.ClusterRoles == "restore" && options.ClusterFailover != "watch"
-	isSettled := upkeep.calmSince != never && c.now.Mono-upkeep.calmSince >= moveCalm
+	isSettled := upkeep.stableSince != never && c.now.Mono-upkeep.stableSince >= stableBeforeMove
 	if act && restoresRoles && isSettled {
 		c.restoreRole(rc)
 	}
 }
 
-// tends reports whether this Sentinel does the cluster's upkeep: it has the smallest run ID of the responsive
+// isUpkeepLeader reports whether this Sentinel does the cluster's upkeep: it has the smallest run ID of the responsive
 // gosentinel processes. Election ranks cannot decide that, because they omit Sentinels that see the master up.
 //
 // Rule: CL-53.
-func (c *Core) tends(rc *redisCluster) bool {
+func (c *Core) isUpkeepLeader(rc *redisCluster) bool {
 	for _, m := range rc.shards {
 		for _, p := range m.peers {
-			if p.link.isGosentinel && !p.mute() && c.attentive(p) && p.runID < c.myID {
+			if p.link.isGosentinel && !p.isDisplaced() && c.isResponsivePeer(p) && p.runID < c.myID {
 				return false
 			}
 		}
@@ -71,11 +71,11 @@ func (c *Core) tends(rc *redisCluster) bool {
 	return len(rc.shards) > 0
 }
 
-// isCalm reports whether the cluster is stable, and if so, its current epoch. All slots must be assigned and closed,
+// isClusterStable reports whether the cluster is stable, and if so, its current epoch. All slots must be assigned and closed,
 // all nodes must be up and report cluster_state:ok with one epoch, and no shard may be in a failover or maintenance.
 //
 // Rule: CL-52.
-func (c *Core) isCalm(rc *redisCluster) (epoch uint64, calm bool) {
+func (c *Core) isClusterStable(rc *redisCluster) (epoch uint64, calm bool) {
 	if rc.view == nil || len(rc.openSlots()) > 0 || rc.view.Covered < cluster.Slots {
 		return 0, false
 	}
@@ -96,11 +96,11 @@ func (c *Core) isCalm(rc *redisCluster) (epoch uint64, calm bool) {
 //
 // Rule: CL-50, CL-53, CL-54.
 func (c *Core) restoreRole(rc *redisCluster) {
-	pacer, now := &rc.tending.moves, c.now.Mono
+	pacer, now := &rc.upkeep.moves, c.now.Mono
 	if !pacer.IsDue(now) {
 		return
 	}
-	moves := c.moves(rc)
+	moves := c.placementMoves(rc)
 	if len(moves) == 0 {
 		pacer.Settle()
 		return
@@ -119,15 +119,15 @@ func (c *Core) restoreRole(rc *redisCluster) {
 	}
 	what := fmt.Sprintf("Moving the master of '%s' from %s to %s to restore its placement", m.name, moves[0].From, moves[0].To)
 	c.logCoded(event.LevelNotice, event.Event{Code: event.LogRoleRestore, Master: m.name, Instance: moves[0].To}, what)
-	c.openReport(m, outage.CauseFailback) // startManual would record the cause "manual", although no client requested this
+	c.ensureReport(m, outage.CauseFailback) // startManual would record the cause "manual", although no client requested this
 	c.startManual(m, want)
 }
 
-// mend records which nodes are affected by an outdated address. If act is set and cluster-repair is on, it also sends
+// repairAddresses records which nodes are affected by an outdated address. If act is set and cluster-repair is on, it also sends
 // the command that repairs a lasting fault.
 //
 // Rule: CL-62, CL-63.
-func (c *Core) mend(rc *redisCluster, act bool) {
+func (c *Core) repairAddresses(rc *redisCluster, act bool) {
 	if rc.view == nil {
 		return
 	}
@@ -139,34 +139,34 @@ func (c *Core) mend(rc *redisCluster, act bool) {
 		}
 	})
 	rc.eachNode(func(i *instance) {
-		member, command := rc.memberToChange(i.addr), c.remedy(rc, i, first)
+		member, command := rc.writableMember(i.addr), c.repairCommand(rc, i, first)
 		if command == nil {
-			member.wrongSince = never
+			member.misaddressedSince = never
 			return
 		}
-		if member.wrongSince == never {
-			member.wrongSince = c.now.Mono
+		if member.misaddressedSince == never {
+			member.misaddressedSince = c.now.Mono
 		}
-		isDue := c.now.Mono-member.wrongSince >= strayFor && c.now.Mono-member.mendedAt >= mendAgain
+		isDue := c.now.Mono-member.misaddressedSince >= clusterFaultGrace && c.now.Mono-member.repairedAt >= clusterRepairInterval
 		// The node must have identified itself on this connection, or a reused IP could merge two clusters.
-		isIdentified := member.toldAt > i.link.cmd.triedAt
-		if !act || !rc.proto.options.ClusterRepair || !isDue || !isIdentified {
+		isIdentified := member.nodesReportedAt > i.link.cmd.dialedAt
+		if !act || !rc.template.options.ClusterRepair || !isDue || !isIdentified {
 			return
 		}
-		member.mendedAt = c.now.Mono
+		member.repairedAt = c.now.Mono
 		at := i
 		if command[1] == "MEET" {
 			at = first
 		}
 		c.logLine(event.LevelNotice, "Cluster '"+rc.name+"': "+strings.Join(command, " ")+" to "+c.replicaName(at.addr))
-		command[0] = at.link.word("CLUSTER")
-		c.sendNow(&at.link.cmd, pending{is: sendRest, inst: at}, command)
+		command[0] = at.link.commandName("CLUSTER")
+		c.sendNow(&at.link.cmd, pending{kind: sendFollowUp, inst: at}, command)
 	})
 }
 
-// remedy returns the command that repairs an outdated address concerning i, or nil. CLUSTER MEET is meant for the
+// repairCommand returns the command that repairs an outdated address concerning i, or nil. CLUSTER MEET is meant for the
 // healthy node first, and CLUSTER REPLICATE for i itself.
-func (c *Core) remedy(rc *redisCluster, i, first *instance) []string {
+func (c *Core) repairCommand(rc *redisCluster, i, first *instance) []string {
 	n := rc.nodeAt(i.addr)
 	if n == nil || !i.isUpAndConnected() {
 		return nil
@@ -189,21 +189,21 @@ func (c *Core) remedy(rc *redisCluster, i, first *instance) []string {
 	return nil
 }
 
-// forgetting is an operator's request to forget a node, while the nodes' replies to CLUSTER FORGET are collected.
+// forgetOperation is an operator's request to forget a node, while the nodes' replies to CLUSTER FORGET are collected.
 // It has its own deadline, so that the operator gets a reply even if a node sends none.
-type forgetting struct {
-	place
-	of      *redisCluster
-	id      ReqID
-	node    string             // the ID to forget
-	asked   time.Duration      // when the commands were sent
-	awaits  map[*instance]bool // the nodes that have not replied
-	failed  []string           // the addresses of the nodes that still list it
-	because string             // the last error reply, with a leading ": "
+type forgetOperation struct {
+	scheduleEntry
+	of        *redisCluster
+	id        ReqID
+	node      string             // the ID to forget
+	sentAt    time.Duration      // when the commands were sent
+	awaits    map[*instance]bool // the nodes that have not replied
+	failed    []string           // the addresses of the nodes that still list it
+	lastError string             // the last error reply, with a leading ": "
 }
 
-// forgetPatience is how long the reply to the operator waits for all nodes.
-const forgetPatience = 2 * time.Second
+// forgetTimeout is how long the reply to the operator waits for all nodes.
+const forgetTimeout = 2 * time.Second
 
 // forgetNode sends CLUSTER FORGET to all other reachable nodes concurrently, because any node that still lists the
 // removed one would reintroduce it. The client gets its reply when theirs have arrived.
@@ -211,21 +211,21 @@ const forgetPatience = 2 * time.Second
 // Rule: CL-60.
 func (c *Core) forgetNode(id ReqID, rc *redisCluster, node string, force bool) {
 	if err := c.checkForgetNode(rc, node, force); err != nil {
-		c.refuse(id, err.Error())
+		c.replyError(id, err.Error())
 		return
 	}
-	f := &forgetting{of: rc, id: id, node: node, asked: c.now.Mono, awaits: map[*instance]bool{}}
+	f := &forgetOperation{of: rc, id: id, node: node, sentAt: c.now.Mono, awaits: map[*instance]bool{}}
 	rc.eachNode(func(i *instance) {
 		if n := rc.nodeAt(i.addr); i.isUpAndConnected() && n != nil && n.ID != node {
 			f.awaits[i] = true
-			c.sendNow(&i.link.cmd, pending{is: sendClusterForget, inst: i}, []string{i.link.word("CLUSTER"), "FORGET", node})
+			c.sendNow(&i.link.cmd, pending{kind: sendClusterForget, inst: i}, []string{i.link.commandName("CLUSTER"), "FORGET", node})
 		}
 	})
 	if len(f.awaits) == 0 {
-		c.refuse(id, "ERR No cluster node is reachable")
+		c.replyError(id, "ERR No cluster node is reachable")
 		return
 	}
-	rc.forgets = f
+	rc.pendingForget = f
 	c.touch(f)
 }
 
@@ -237,7 +237,7 @@ func (c *Core) checkForgetNode(rc *redisCluster, node string, force bool) error 
 		return errors.New("ERR Unknown node " + cmdargs.Echo(node))
 	}
 	n := rc.view.Node(node)
-	request := cluster.ForgetRequest{Node: n, Force: force, IsBusy: rc.forgets != nil, IsDown: map[string]bool{}}
+	request := cluster.ForgetRequest{Node: n, Force: force, IsBusy: rc.pendingForget != nil, IsDown: map[string]bool{}}
 	if at := rc.instanceAt(n.Addr); at != nil {
 		// Another node may have its address by now.
 		request.Responds = rc.nodeAt(n.Addr) == n && at.isUpAndConnected()
@@ -251,24 +251,24 @@ func (c *Core) checkForgetNode(rc *redisCluster, node string, force bool) error 
 	return rc.view.CheckForget(&request)
 }
 
-// forgotten handles one node's reply to CLUSTER FORGET. "Unknown node" is a success, because the node does not list it.
-func (c *Core) forgotten(i *instance, v resp.Value) {
-	f := i.of.shard.of.forgets
+// handleForgetReply handles one node's reply to CLUSTER FORGET. "Unknown node" is a success, because the node does not list it.
+func (c *Core) handleForgetReply(i *instance, v resp.Value) {
+	f := i.of.shard.of.pendingForget
 	if f == nil || !f.awaits[i] {
 		return
 	}
 	delete(f.awaits, i)
 	if v.Kind == resp.Error && !strings.Contains(v.Str, "Unknown node") {
-		f.failed, f.because = append(f.failed, c.replicaName(i.addr)), ": "+problems.Printable(v.Str)
+		f.failed, f.lastError = append(f.failed, c.replicaName(i.addr)), ": "+problems.Printable(v.Str)
 	}
 	c.touch(f)
 }
 
-func (f *forgetting) due(*Core) time.Duration { return f.asked + forgetPatience }
+func (f *forgetOperation) due(*Core) time.Duration { return f.sentAt + forgetTimeout }
 
 // act replies to the client once all nodes have replied or the time is up. The node leaves this Sentinel's view only if
 // all of them have forgotten it.
-func (f *forgetting) act(c *Core) {
+func (f *forgetOperation) act(c *Core) {
 	if len(f.awaits) > 0 && c.now.Mono < f.due(c) {
 		return
 	}
@@ -277,16 +277,16 @@ func (f *forgetting) act(c *Core) {
 			f.failed = append(f.failed, c.replicaName(i.addr))
 		}
 	})
-	f.of.forgets = nil
-	c.drop(f)
+	f.of.pendingForget = nil
+	c.unschedule(f)
 	if len(f.failed) > 0 {
 		slices.Sort(f.failed)
-		c.refuse(f.id, fmt.Sprintf("ERR The node is still listed by %s: %s%s", plural.Count(len(f.failed), "node"), strings.Join(f.failed, " "), f.because))
+		c.replyError(f.id, fmt.Sprintf("ERR The node is still listed by %s: %s%s", plural.Count(len(f.failed), "node"), strings.Join(f.failed, " "), f.lastError))
 		return
 	}
-	f.of.told.Forget(f.node)
-	f.of.view = f.of.told.View()
-	c.arrange(f.of)
+	f.of.reports.Forget(f.node)
+	f.of.view = f.of.reports.View()
+	c.reconcileShards(f.of)
 	c.logLine(event.LevelNotice, "Cluster '"+f.of.name+"': node "+f.node+" removed with CLUSTER FORGET")
 	c.reply(f.id, resp.OK)
 }

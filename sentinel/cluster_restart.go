@@ -5,8 +5,10 @@ package sentinel
 //
 // Rule: CL-45, CL-46, CL-48.
 
-// onlyVotes reports whether m is SDOWN although it still takes part in the cluster's elections.
-func (c *Core) onlyVotes(m *master) bool { return c.respondsUnfit(m) || c.respondsWithDiskError(m) }
+// isDownButVoting reports whether m is SDOWN although it still takes part in the cluster's elections.
+func (c *Core) isDownButVoting(m *master) bool {
+	return c.respondsUnfit(m) || c.respondsWithDiskError(m)
+}
 
 // respondsWithDiskError reports whether m is SDOWN because it replies to PING with MISCONF.
 func (c *Core) respondsWithDiskError(m *master) bool {
@@ -83,7 +85,7 @@ func (r *replica) copiedOtherNode() bool {
 // An owner that returns with its data files would otherwise look older than that copy, and be replaced by it.
 func (r *replica) noteForeignCopy() {
 	m := r.of
-	member := m.shard.of.memberToChange(r.addr)
+	member := m.shard.of.writableMember(r.addr)
 	switch {
 	case r.copiedOtherNode():
 		member.foreignReplID = r.info.ReplID

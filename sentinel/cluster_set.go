@@ -14,10 +14,10 @@ import (
 // Rule: CL-2, CL-6.
 func (c *Core) optionsOrRefuse(in Request) (m *master, rc *redisCluster) {
 	if rc = c.clusterNamed(string(in.Args[2])); rc != nil {
-		return &rc.proto, rc
+		return &rc.template, rc
 	}
 	if m = c.masterOrRefuse(in); m != nil && m.shard != nil {
-		c.refuse(in.ID, shardText(m))
+		c.replyError(in.ID, shardNotClusterError(m))
 		return nil, nil
 	}
 	return m, nil
@@ -48,11 +48,11 @@ func (c *Core) mastersOrRefuse(in Request) (masters []*master, known bool) {
 	return nil, false
 }
 
-// pointless returns the error reply if an option does not apply to the target of SENTINEL SET, or "". The target is
+// inapplicableOptionError returns the error reply if an option does not apply to the target of SENTINEL SET, or "". The target is
 // the cluster rc, or a plain master if rc is nil.
 //
 // Rule: CL-2.
-func pointless(o cmdargs.Option, rc *redisCluster) string {
+func inapplicableOptionError(o cmdargs.Option, rc *redisCluster) string {
 	switch {
 	case rc != nil && !o.IsOf(conf.OfClusters):
 		return "ERR Option '" + cmdargs.Echo(o.Typed) + "' does not apply to a cluster"

@@ -9,11 +9,11 @@ import (
 	"gosentinel/sentinel/event"
 )
 
-// arrange adds, updates and removes masters so that they match the shards of the view. It never changes a master's
+// reconcileShards adds, updates and removes masters so that they match the shards of the view. It never changes a master's
 // address: a switch in the cluster is followed through an election, so that all Sentinels report the same master.
 //
 // Rule: CL-4, CL-20.
-func (c *Core) arrange(rc *redisCluster) {
+func (c *Core) reconcileShards(rc *redisCluster) {
 	found := map[*master]bool{}
 	for k, m := range rc.matchShards() {
 		s := &rc.view.Shards[k]
@@ -22,16 +22,16 @@ func (c *Core) arrange(rc *redisCluster) {
 		}
 		if m != nil {
 			found[m] = true
-			m.shard.goneAt = never
-			c.arrangeNodes(m, s)
+			m.shard.missingSince = never
+			c.reconcileShardNodes(m, s)
 		}
 	}
 	for _, m := range slices.Clone(rc.shards) {
 		switch s := m.shard; {
 		case found[m]:
-		case s.goneAt == never:
-			s.goneAt = c.now.Mono
-		case c.now.Mono-s.goneAt >= shardGone && m.failover.state == stateNone:
+		case s.missingSince == never:
+			s.missingSince = c.now.Mono
+		case c.now.Mono-s.missingSince >= shardRemovalDelay && m.failover.state == stateNone:
 			c.removeShard(m)
 		}
 	}
@@ -86,7 +86,7 @@ func (rc *redisCluster) matchRules(s *cluster.Shard) []func(*master) bool {
 		func(m *master) bool { return slices.Contains(m.shard.nodes, s.Owner) },
 		// The owner has a replica's address. Its ID can be missing if it briefly belonged to no shard.
 		func(m *master) bool { return !rc.view.Owns(m.shard.owner) && m.findReplica(owner.Addr) != nil },
-		func(m *master) bool { return rc.continues(s, m) },
+		func(m *master) bool { return rc.continuesShard(s, m) },
 	}
 }
 
@@ -96,11 +96,11 @@ func (rc *redisCluster) ownsAt(a replication.Addr) bool {
 	return n != nil && rc.view.Owns(n.ID)
 }
 
-// continues reports whether s is m's shard under an owner that was not known as one of its nodes. A node can join and
+// continuesShard reports whether s is m's shard under an owner that was not known as one of its nodes. A node can join and
 // take over between two polls, and clients must still find the shard under its name.
 //
 // Rule: CL-4.
-func (rc *redisCluster) continues(s *cluster.Shard, m *master) bool {
+func (rc *redisCluster) continuesShard(s *cluster.Shard, m *master) bool {
 	if !rc.view.Owns(m.shard.owner) && s.Overlaps(m.shard.slots) {
 		return true // s has slots that m's owner has lost
 	}
@@ -128,19 +128,19 @@ func (c *Core) addShard(rc *redisCluster, s *cluster.Shard) *master {
 	if !isFree {
 		return nil
 	}
-	m := c.addMaster(name, at, rc.shardOptions(), &shard{of: rc, goneAt: never, importedAt: never})
+	m := c.addMaster(name, at, rc.shardOptions(), &shard{of: rc, missingSince: never, importedAt: never})
 	c.resumeMaintenance(m)
-	c.changeMaster(m)
+	c.markMasterChanged(m)
 	c.publishView(m)
 	c.announceMonitor(m)
 	return m
 }
 
-// arrangeNodes records the owner, nodes and slots of s in m, and adds and removes replicas to match. The replicas stay
+// reconcileShardNodes records the owner, nodes and slots of s in m, and adds and removes replicas to match. The replicas stay
 // unchanged during a failover, which refers to them.
 //
 // Rule: CL-4.
-func (c *Core) arrangeNodes(m *master, s *cluster.Shard) {
+func (c *Core) reconcileShardNodes(m *master, s *cluster.Shard) {
 	m.shard.owner, m.shard.nodes = s.Owner, append([]string{s.Owner}, s.Replicas...)
 	m.shard.slots = slices.Clone(s.Slots)
 	rc := m.shard.of
@@ -149,9 +149,9 @@ func (c *Core) arrangeNodes(m *master, s *cluster.Shard) {
 		return
 	}
 	// The node IDs are not saved while the master is down, because a failover would have to wait for that write.
-	if nodes := slices.Sorted(slices.Values(m.shard.nodes)); !m.sdown && !slices.Equal(m.shard.known, nodes) {
-		m.shard.known = nodes
-		c.changeMaster(m)
+	if nodes := slices.Sorted(slices.Values(m.shard.nodes)); !m.sdown && !slices.Equal(m.shard.savedNodes, nodes) {
+		m.shard.savedNodes = nodes
+		c.markMasterChanged(m)
 	}
 	for _, id := range m.shard.nodes {
 		n := rc.view.Node(id)
@@ -161,11 +161,11 @@ func (c *Core) arrangeNodes(m *master, s *cluster.Shard) {
 			continue
 		}
 		r := c.newReplica(m, at)
-		c.changeMaster(m)
+		c.markMasterChanged(m)
 		c.event(event.Slave, &r.instance, "")
 	}
 	for _, r := range slices.Clone(m.replicas) {
-		if n := rc.view.At(r.addr.WithAlias("")); n == nil || m.shard.isElsewhere(n) {
+		if n := rc.view.At(r.addr.WithAlias("")); n == nil || m.shard.belongsToOtherShard(n) {
 			c.removeReplica(m, r)
 			for _, o := range m.replicas {
 				c.touch(&o.instance) // another replica may have to carry the hellos now
@@ -174,8 +174,8 @@ func (c *Core) arrangeNodes(m *master, s *cluster.Shard) {
 	}
 }
 
-// isElsewhere reports whether n belongs to a different shard. A node that belongs to none does not count.
-func (s *shard) isElsewhere(n *cluster.Node) bool {
+// belongsToOtherShard reports whether n belongs to a different shard. A node that belongs to none does not count.
+func (s *shard) belongsToOtherShard(n *cluster.Node) bool {
 	other := s.of.view.ShardOf(n.ID)
 	return other != nil && other.Owner != s.owner
 }
@@ -185,10 +185,10 @@ func (s *shard) isElsewhere(n *cluster.Node) bool {
 //
 // Rule: CL-5.
 func (rc *redisCluster) label(s *cluster.Shard) string {
-	for _, p := range rc.proto.options.ClusterShards {
+	for _, p := range rc.template.options.ClusterShards {
 		for _, id := range append([]string{s.Owner}, s.Replicas...) {
 			n := rc.view.Node(id)
-			if isCalled(n, p.Key) || p.Key == "*:"+itoa(n.Addr.Port) {
+			if nodeHasAddress(n, p.Key) || p.Key == "*:"+itoa(n.Addr.Port) {
 				return p.Value
 			}
 		}
@@ -196,17 +196,17 @@ func (rc *redisCluster) label(s *cluster.Shard) string {
 	return itoa(s.Slots[0].First)
 }
 
-// isCalled reports whether the configured host:port names n, by its IP or by the host name that it announces.
-func isCalled(n *cluster.Node, where string) bool {
+// nodeHasAddress reports whether the configured host:port names n, by its IP or by the host name that it announces.
+func nodeHasAddress(n *cluster.Node, where string) bool {
 	return equalFold(where, replication.Join(n.Addr.IP, n.Addr.Port)) ||
 		n.Name != "" && equalFold(where, replication.Join(n.Name, n.Addr.Port))
 }
 
-// nameShards renames the shards whose label has changed. It waits until the cluster has been stable for a while,
+// renameShards renames the shards whose label has changed. It waits until the cluster has been stable for a while,
 // because a shard's lowest slot can change many times during a resharding.
 //
 // Rule: CL-5.
-func (c *Core) nameShards(rc *redisCluster) {
+func (c *Core) renameShards(rc *redisCluster) {
 	if rc.view == nil || c.now.Mono-max(rc.changedAt, rc.openChangedAt) < settlePeriod || len(rc.openSlots()) > 0 {
 		return
 	}
@@ -221,18 +221,18 @@ func (c *Core) nameShards(rc *redisCluster) {
 	// All former names are released first, so that shards can swap names.
 	renames := cluster.FeasibleRenames(wanted)
 	for _, rename := range renames {
-		c.endName(masters[rename.Shard])
+		c.withdrawShardName(masters[rename.Shard])
 	}
 	for _, rename := range renames {
-		c.giveName(masters[rename.Shard], rename.To)
+		c.assignShardName(masters[rename.Shard], rename.To)
 	}
 }
 
-// listen subscribes to hellos on only two nodes, on different hosts if possible. The cluster delivers each PUBLISH to
+// chooseHelloSubscriptions subscribes to hellos on only two nodes, on different hosts if possible. The cluster delivers each PUBLISH to
 // all nodes, so more subscriptions would only multiply the traffic.
 //
 // Rule: CL-8.
-func (c *Core) listen(rc *redisCluster) {
+func (c *Core) chooseHelloSubscriptions(rc *redisCluster) {
 	var chosen []*instance
 	choose := func(i *instance, allowSameHost bool) {
 		if len(chosen) == 2 || i.sdown || slices.Contains(chosen, i) {
@@ -245,7 +245,7 @@ func (c *Core) listen(rc *redisCluster) {
 	for _, allowSameHost := range []bool{false, true} {
 		// Working subscriptions are preferred, which avoids reconnects.
 		rc.eachNode(func(i *instance) {
-			if i.link.dual && i.connected() {
+			if i.link.hasPubSub && i.connected() {
 				choose(i, allowSameHost)
 			}
 		})
@@ -254,11 +254,11 @@ func (c *Core) listen(rc *redisCluster) {
 	rc.eachNode(func(i *instance) { c.setPubSub(i.link, slices.Contains(chosen, i)) })
 }
 
-// speaks reports whether this Sentinel publishes the shard's hellos on i: on the master, and while that is down, also
+// carriesShardHellos reports whether this Sentinel publishes the shard's hellos on i: on the master, and while that is down, also
 // on the first replica that is up. One node is enough, because the cluster delivers each PUBLISH to all nodes.
 //
 // Rule: CL-8.
-func (c *Core) speaks(i *instance) bool {
+func (c *Core) carriesShardHellos(i *instance) bool {
 	m := i.of
 	if i.kind == kindMaster || !m.sdown {
 		return i.kind == kindMaster
@@ -272,7 +272,7 @@ func (c *Core) speaks(i *instance) bool {
 //
 // Rule: E-82, CL-20, CL-25.
 func (c *Core) onlyFollows(m *master) bool {
-	return m.ofCluster() && (m.shard == nil || c.successor(m) != nil)
+	return m.belongsToCluster() && (m.shard == nil || c.successor(m) != nil)
 }
 
 // ownsShard reports whether the cluster has moved m's slots to r. A role of master alone does not prove that, because
@@ -282,9 +282,9 @@ func (c *Core) onlyFollows(m *master) bool {
 func (m *master) ownsShard(r *replica) bool {
 	n, member := m.shard.of.nodeAt(r.addr), m.shard.of.member(r.addr)
 	// Reports from before the last switch could describe r as the owner that it was then.
-	isFresh := min(member.toldAt, r.infoAt, m.shard.of.viewAt) > m.switched.at
+	isFresh := min(member.nodesReportedAt, r.infoAt, m.shard.of.viewAt) > m.switched.at
 	isOwnerInView := n != nil && n.ID == m.shard.owner && n.Owns()
-	return isFresh && member.owns && isOwnerInView && m.isPassedBy(n) && !m.mayHaveReplaced(r)
+	return isFresh && member.ownsSlots && isOwnerInView && m.isSupersededBy(n) && !m.mayHaveReplaced(r)
 }
 
 // mayHaveReplaced reports whether m may have replaced r, although the view lists m as a replica. A former owner that
@@ -294,31 +294,31 @@ func (m *master) ownsShard(r *replica) bool {
 // Rule: CL-20.
 func (m *master) mayHaveReplaced(r *replica) bool {
 	// A recorded epoch, or having seen r as a replica, also rules out an old table.
-	if m.shard.passed > 0 || r.followed || m.sdown || m.role == replication.Replica {
+	if m.shard.epochAtSwitch > 0 || r.hasBeenReplica || m.sdown || m.role == replication.Replica {
 		return false
 	}
 	old := m.shard.of.nodeAt(m.addr)
 	return old != nil && !old.Master
 }
 
-// isPassedBy reports whether n's epoch is above the one recorded at the last switch, and above m's if m is still listed
+// isSupersededBy reports whether n's epoch is above the one recorded at the last switch, and above m's if m is still listed
 // as a master. That excludes a restarted former owner that has not learned of the switch, and a node elected with old
 // votes, whose claim the other nodes reject.
 //
 // Rule: CL-20, CL-35.
-func (m *master) isPassedBy(n *cluster.Node) bool {
+func (m *master) isSupersededBy(n *cluster.Node) bool {
 	old := m.shard.of.nodeAt(m.addr)
-	return n.Epoch > m.shard.passed && (old == nil || old.ID == n.ID || !old.Master || n.Epoch > old.Epoch)
+	return n.Epoch > m.shard.epochAtSwitch && (old == nil || old.ID == n.ID || !old.Master || n.Epoch > old.Epoch)
 }
 
-// notePassed prepares the switch of shard m to the address next. It records the epoch that a later owner must exceed,
+// recordShardSwitch prepares the switch of shard m to the address next. It records the epoch that a later owner must exceed,
 // and until when the old node was the master.
-func (c *Core) notePassed(m *master, next replication.Addr) {
+func (c *Core) recordShardSwitch(m *master, next replication.Addr) {
 	if m.shard == nil || m.shard.of.view == nil {
 		return
 	}
 	rc := m.shard.of
-	rc.memberToChange(m.addr).masterAt = c.now.Mono
+	rc.writableMember(m.addr).masterAt = c.now.Mono
 	s := rc.view.ShardOf(m.shard.owner)
 	if s == nil {
 		return
@@ -328,7 +328,7 @@ func (c *Core) notePassed(m *master, next replication.Addr) {
 	if n := rc.nodeAt(next); n != nil && n.Owns() {
 		epoch = min(epoch, n.Epoch)
 	}
-	m.shard.passed = max(m.shard.passed, epoch)
+	m.shard.epochAtSwitch = max(m.shard.epochAtSwitch, epoch)
 }
 
 // nodeAt returns the view's entry for the node at an address, or nil.
@@ -346,16 +346,16 @@ func (rc *redisCluster) nodeAt(a replication.Addr) *cluster.Node {
 // replacedAt returns since when a different node than the expected one replies at an address; otherwise farAway.
 func (rc *redisCluster) replacedAt(a replication.Addr) time.Duration {
 	if member := rc.members[nodeAddr{a.IP, a.Port}]; member != nil {
-		return member.strangeSince
+		return member.replacedSince
 	}
 	return farAway
 }
 
-// noteStrangers records at which addresses a different node replies. The expected node then counts as down, although
+// recordReplacedNodes records at which addresses a different node replies. The expected node then counts as down, although
 // PING succeeds there.
 //
 // Rule: CL-3.
-func (c *Core) noteStrangers(rc *redisCluster) {
+func (c *Core) recordReplacedNodes(rc *redisCluster) {
 	if rc.view == nil {
 		return
 	}
@@ -364,26 +364,26 @@ func (c *Core) noteStrangers(rc *redisCluster) {
 		if member == nil || member.id == "" {
 			return
 		}
-		isOther, wasOther := rc.isOtherNode(i, member.id), member.strangeSince < farAway
+		isOther, wasOther := rc.isOtherNode(i, member.id), member.replacedSince < farAway
 		if isOther == wasOther {
 			return
 		}
-		member.strangeSince = farAway
+		member.replacedSince = farAway
 		if isOther {
-			member.strangeSince = c.now.Mono
+			member.replacedSince = c.now.Mono
 		}
 		c.touch(i)
 	})
 }
 
-// decide returns whether to wait, force an election or take over for the shard m, whose master is down.
+// shardDecision returns whether to wait, force an election or take over for the shard m, whose master is down.
 //
 // Rule: CL-30.
-func (c *Core) decide(m *master) cluster.Decision {
+func (c *Core) shardDecision(m *master) cluster.Decision {
 	if c.inMaintenance(m) {
-		return cluster.Decision{Act: cluster.Wait, Row: 1, Until: m.maintained, Because: c.maintenanceLeft(m).String()}
+		return cluster.Decision{Act: cluster.Wait, Row: 1, Until: m.maintenanceUntil, Because: c.maintenanceLeft(m).String()}
 	}
-	return c.decideShard(m)
+	return c.shardDecisionIgnoringMaintenance(m)
 }
 
 // clusterHold returns until when the election for shard m must wait, for example because the cluster can fail over
@@ -396,23 +396,23 @@ func (c *Core) clusterHold(m *master) time.Duration {
 	if s == nil || !m.odown {
 		return never
 	}
-	switch d := c.decide(m); {
+	switch d := c.shardDecision(m); {
 	case d.Act != cluster.Wait && s.held:
-		return c.now.Mono // the hold has ended, and judgeShard has not recorded that yet
+		return c.now.Mono // the hold has ended, and updateShardHold has not recorded that yet
 	case d.Act != cluster.Wait:
-		return s.freeAt
+		return s.holdEndedAt
 	case d.Until > 0:
 		return d.Until
 	}
 	return farAway
 }
 
-// judgeShard records two facts about a failed shard that later decisions need. A shard that was down while the cluster
+// updateShardHold records two facts about a failed shard that later decisions need. A shard that was down while the cluster
 // lacked a majority is stranded, and is forced as soon as the majority is back. The end of a hold starts the delays of
 // the election ranks.
 //
 // Rule: CL-30, CL-31, row 4.
-func (c *Core) judgeShard(m *master) {
+func (c *Core) updateShardHold(m *master) {
 	s := m.shard
 	if s == nil {
 		return
@@ -423,41 +423,41 @@ func (c *Core) judgeShard(m *master) {
 	}
 	if !s.stranded && !c.decider(s.of).Majority() {
 		s.stranded = true
-		c.touchLost(s.of)
+		c.sweepFailedShards(s.of)
 	}
 	if !m.odown {
 		return
 	}
-	d := c.decideShard(m)
+	d := c.shardDecisionIgnoringMaintenance(m)
 	c.logHold(m, d)
 	held := d.Act == cluster.Wait
 	if s.held && !held {
-		s.freeAt = c.now.Mono
+		s.holdEndedAt = c.now.Mono
 	}
 	s.held = held
 }
 
-// refuses reports whether r has the flag nofailover, with which an operator forbids its promotion.
+// hasNoFailoverFlag reports whether r has the flag nofailover, with which an operator forbids its promotion.
 //
 // Rule: CL-36.
-func (s *shard) refuses(r *replica) bool {
+func (s *shard) hasNoFailoverFlag(r *replica) bool {
 	n := s.of.nodeAt(r.addr)
 	return n != nil && n.NoFailover
 }
 
-// isUnknown reports whether the other nodes have forgotten r, so that it would get no votes.
+// isForgottenByCluster reports whether the other nodes have forgotten r, so that it would get no votes.
 //
 // Rule: CL-36.
-func (s *shard) isUnknown(r *replica) bool {
+func (s *shard) isForgottenByCluster(r *replica) bool {
 	n := s.of.nodeAt(r.addr)
 	return n != nil && n.Missing
 }
 
-// isAstray reports whether r follows a node other than the owner, or does not know that the owner has the slots. A
+// followsWrongMaster reports whether r follows a node other than the owner, or does not know that the owner has the slots. A
 // promoted replica takes the slots that it lists for its master, so r would become a master without this shard's slots.
 //
 // Rule: CL-36.
-func (s *shard) isAstray(r *replica) bool {
+func (s *shard) followsWrongMaster(r *replica) bool {
 	n := s.of.nodeAt(r.addr)
 	if n == nil || n.Master {
 		return false
@@ -465,15 +465,15 @@ func (s *shard) isAstray(r *replica) bool {
 	// INFO shows a move before CLUSTER NODES does, and the node would take over the shard that it was moved to.
 	followed := s.of.view.At(replication.Addr{IP: r.info.MasterHost, Port: r.info.MasterPort})
 	moved := r.role == replication.Replica && followed != nil && followed.ID != s.owner && followed.Owns()
-	return moved || n.Of != s.owner || s.of.member(r.addr).behind
+	return moved || n.Of != s.owner || s.of.member(r.addr).followsSlotlessMaster
 }
 
-// nodeWentDown handles both the start and the end of a node's SDOWN. It re-evaluates the failed shards, whose decisions
+// handleNodeSDownChange handles both the start and the end of a node's SDOWN. It re-evaluates the failed shards, whose decisions
 // depend on all nodes. If the node is a master, all nodes are also polled for their view of the change.
-func (c *Core) nodeWentDown(i *instance) {
+func (c *Core) handleNodeSDownChange(i *instance) {
 	rc := i.of.shard.of
 	if n := rc.nodeAt(i.addr); n != nil && i.sdown {
-		rc.told.Silent(n.ID) // its last report of itself no longer outranks those of other nodes
+		rc.reports.Silent(n.ID) // its last report of itself no longer outranks those of other nodes
 	}
 	if i.kind == kindMaster {
 		rc.sweep.pollAll = true
@@ -483,7 +483,7 @@ func (c *Core) nodeWentDown(i *instance) {
 			rc.returnedAt = c.now.Mono // the other masters may be about to return too
 		}
 	}
-	c.touchLost(rc)
+	c.sweepFailedShards(rc)
 	for _, r := range i.of.replicas {
 		c.touch(&r.instance) // another replica may have to carry the hellos now
 	}

@@ -22,8 +22,8 @@ const (
 	textBadCluster = "ERR Unknown subcommand or wrong number of arguments for SENTINEL CLUSTER"
 )
 
-// shardText is the error reply to a command that names a shard but applies only to its whole cluster.
-func shardText(m *master) string {
+// shardNotClusterError is the error reply to a command that names a shard but applies only to its whole cluster.
+func shardNotClusterError(m *master) string {
 	return "ERR " + m.name + " is a shard of cluster " + m.shard.of.name
 }
 
@@ -52,13 +52,13 @@ func (c *Core) clusterCommand(in Request) {
 	case word == "MONITOR" && len(words) == 4:
 		c.monitorCluster(in.ID, name, words[1:])
 	case rc == nil:
-		c.refuse(in.ID, textNoCluster)
+		c.replyError(in.ID, textNoCluster)
 	case word == "":
 		c.reply(in.ID, c.showCluster(rc))
 	case word == "FORGET" && (len(words) == 2 || len(words) == 3 && equalFold(string(words[2]), "FORCE")):
 		c.forgetNode(in.ID, rc, strings.ToLower(string(words[1])), len(words) == 3)
 	default:
-		c.refuse(in.ID, textBadCluster)
+		c.replyError(in.ID, textBadCluster)
 	}
 }
 
@@ -67,30 +67,30 @@ func (c *Core) clusterCommand(in Request) {
 // Rule: CL-7, K-2.8.
 func (c *Core) monitorCluster(id ReqID, name string, words [][]byte) {
 	port, size, errorReply := cmdargs.ParseMonitor(words[1], words[2])
-	_, hostOK := c.address(string(words[0]), 0)
+	_, hostOK := c.addressOrLookup(string(words[0]), 0)
 	switch {
 	case errorReply != "":
-		c.refuse(id, errorReply)
+		c.replyError(id, errorReply)
 	case !hostOK:
-		c.refuse(id, cmdargs.InvalidAddress)
+		c.replyError(id, cmdargs.InvalidAddress)
 	case port < 1 || port > 65535:
-		c.refuse(id, cmdargs.PortOutOfRange)
+		c.replyError(id, cmdargs.PortOutOfRange)
 	case !conf.ValidClusterName(name):
-		c.refuse(id, cmdargs.InvalidName)
+		c.replyError(id, cmdargs.InvalidName)
 	// The names that start with `<name>/` must be free too, for the shards.
 	case c.nameTaken(name) || slices.ContainsFunc(c.masters, func(m *master) bool { return strings.HasPrefix(m.name, name+"/") }):
-		c.refuse(id, cmdargs.DuplicateName)
+		c.replyError(id, cmdargs.DuplicateName)
 	default:
 		options := conf.DefaultOptions(size)
 		options.DownAfter, options.FailoverTimeout = c.params.DefaultDownAfter, c.params.DefaultFailoverTimeout
-		c.change()
+		c.markChanged()
 		c.addCluster(name, []conf.Endpoint{{Host: string(words[0]), Port: int(port)}}, options)
-		c.replySaved(id)
+		c.replyOnceSaved(id)
 	}
 }
 
-// described builds a RESP map from alternating names and values, which are strings, integers or RESP values.
-func described(words ...any) resp.Value {
+// respMap builds a RESP map from alternating names and values, which are strings, integers or RESP values.
+func respMap(words ...any) resp.Value {
 	out := make([]resp.Value, len(words))
 	for k, w := range words {
 		switch w := w.(type) {
@@ -115,18 +115,18 @@ func (c *Core) showCluster(rc *redisCluster) resp.Value {
 	o, epoch, full := c.clusterOverview(rc), int64(0), "yes"
 	rc.eachNode(func(i *instance) {
 		member := rc.member(i.addr)
-		if c.sight(i) == cluster.Up {
+		if c.nodeLiveness(i) == cluster.Up {
 			epoch = max(epoch, int64(member.state.CurrentEpoch))
 		}
-		if member.partial {
+		if member.mayServePartially {
 			full = "no"
 		}
 	})
 	voters, usable, need := c.clusterVoters(rc)
-	return described(
+	return respMap(
 		"name", o.Name, "state", o.State, "failover", o.Failover, "size", len(o.Shards), "masters-up", o.Up, "masters-needed", o.Needed,
 		"slots-covered", o.Covered, "slots-open", o.Open, "current-epoch", epoch, "node-timeout-ms", ms(c.outlook(rc).Timeout()), "full-coverage", full,
-		"quorum", rc.proto.options.Quorum, "sentinels", voters, "sentinels-usable", usable, "sentinels-needed", need,
+		"quorum", rc.template.options.Quorum, "sentinels", voters, "sentinels-usable", usable, "sentinels-needed", need,
 		"shards", c.showShards(rc), "nodes", c.showNodes(rc), "hosts", showHosts(o.Hosts), "moves", c.showMoves(rc),
 	)
 }
@@ -136,7 +136,7 @@ func (c *Core) showCluster(rc *redisCluster) resp.Value {
 // Rule: CL-80.
 func (rc *redisCluster) refusingMasters() (refusing []*instance) {
 	for _, m := range rc.shards {
-		if i := m.currentInstance(); !i.sdown && (i.info.Loading || rc.member(i.addr).refusingSince != never) {
+		if i := m.announcedInstance(); !i.sdown && (i.info.Loading || rc.member(i.addr).refusingSince != never) {
 			refusing = append(refusing, i)
 		}
 	}
@@ -148,7 +148,7 @@ func (rc *redisCluster) refusingMasters() (refusing []*instance) {
 func (c *Core) clusterVoters(rc *redisCluster) (voters, usable, need int) {
 	for _, m := range rc.shards {
 		v := m.voters()
-		if u := c.usable(m); voters == 0 || u < usable {
+		if u := c.usableSentinels(m); voters == 0 || u < usable {
 			voters, usable, need = v, u, quorum.Need(v, m.options.Quorum)
 		}
 	}
@@ -159,14 +159,14 @@ func (c *Core) showShards(rc *redisCluster) resp.Value {
 	var rows []resp.Value
 	for _, m := range rc.shards {
 		epoch, slots := int64(0), 0
-		if n := rc.nodeAt(m.current()); n != nil {
+		if n := rc.nodeAt(m.announcedAddr()); n != nil {
 			epoch, slots = int64(n.Epoch), n.SlotCount()
 		}
 		decision := "none"
 		if m.sdown {
-			decision = c.decide(m).Because
+			decision = c.shardDecision(m).Because
 		}
-		rows = append(rows, described("name", m.name, "master", c.replicaName(m.current()), "id", m.shard.owner,
+		rows = append(rows, respMap("name", m.name, "master", c.replicaName(m.announcedAddr()), "id", m.shard.owner,
 			"slots", slots, "epoch", epoch, "replicas", len(m.replicas), "decision", decision))
 	}
 	return resp.List(rows...)
@@ -183,8 +183,8 @@ func (c *Core) showNodes(rc *redisCluster) resp.Value {
 		if i.kind == kindReplica && i.info.Role == replication.Replica && !i.info.LinkUp {
 			link = "down"
 		}
-		rows = append(rows, described("id", id, "address", c.replicaName(i.addr), "host", c.hostOf(i), "role", role, "shard", i.of.name,
-			"state", [...]string{"up", "silent", "dead"}[c.sight(i)], "link", link, "offset", i.masterOffset(), "seen-as", seen))
+		rows = append(rows, respMap("id", id, "address", c.replicaName(i.addr), "host", c.hostOf(i), "role", role, "shard", i.of.name,
+			"state", [...]string{"up", "silent", "dead"}[c.nodeLiveness(i)], "link", link, "offset", i.masterOffset(), "seen-as", seen))
 	})
 	return resp.List(rows...)
 }
@@ -200,31 +200,31 @@ func (c *Core) hostOf(i *instance) string {
 func showHosts(hosts []status.ClusterHost) resp.Value {
 	var rows []resp.Value
 	for _, h := range hosts {
-		rows = append(rows, described("host", h.Host, "masters", h.Masters, "replicas", h.Replicas, "sentinels", h.Sentinels, "if-lost", h.IfLost, "means", h.Means,
+		rows = append(rows, respMap("host", h.Host, "masters", h.Masters, "replicas", h.Replicas, "sentinels", h.Sentinels, "if-lost", h.IfLost, "means", h.Means,
 			"cause", h.Cause, "fix", h.Fix))
 	}
 	return resp.List(rows...)
 }
 
-// moves returns the switchovers that would put masters on their preferred nodes and spread them evenly over the hosts.
+// placementMoves returns the switchovers that would put masters on their preferred nodes and spread them evenly over the hosts.
 // Only replicas that could be promoted safely now are considered.
 //
 // Rule: CL-51.
-func (c *Core) moves(rc *redisCluster) []cluster.Move {
+func (c *Core) placementMoves(rc *redisCluster) []cluster.Move {
 	var wanted []string // the preferred masters: the first node that is configured for each label
 	labels := map[string]bool{}
-	for _, p := range rc.proto.options.ClusterShards {
+	for _, p := range rc.template.options.ClusterShards {
 		if !labels[p.Value] {
 			labels[p.Value], wanted = true, append(wanted, p.Key)
 		}
 	}
 	isWanted := func(i *instance) bool {
 		n := rc.nodeAt(i.addr)
-		return n != nil && slices.ContainsFunc(wanted, func(where string) bool { return isCalled(n, where) })
+		return n != nil && slices.ContainsFunc(wanted, func(where string) bool { return nodeHasAddress(n, where) })
 	}
 	var shards [][]cluster.Seat
 	for _, m := range rc.shards {
-		at := m.currentInstance()
+		at := m.announcedInstance()
 		seats := []cluster.Seat{{Node: c.replicaName(at.addr), Host: c.hostOf(at), Master: true, Wanted: isWanted(at)}}
 		d := c.decision(m)
 		for k, r := range m.replicas {
@@ -242,8 +242,8 @@ func (c *Core) moves(rc *redisCluster) []cluster.Move {
 
 func (c *Core) showMoves(rc *redisCluster) resp.Value {
 	var rows []resp.Value
-	for _, m := range c.moves(rc) {
-		rows = append(rows, described("shard", rc.shards[m.Shard].name, "from", m.From, "to", m.To))
+	for _, m := range c.placementMoves(rc) {
+		rows = append(rows, respMap("shard", rc.shards[m.Shard].name, "from", m.From, "to", m.To))
 	}
 	return resp.List(rows...)
 }

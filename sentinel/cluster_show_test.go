@@ -74,14 +74,14 @@ func (r *rig) knowSettings() {
 	for _, id := range slices.Sorted(maps.Keys(r.c.conns)) {
 		r.step(LinkUp{Link: id, Local: "10.0.9.1"})
 	}
-	rc.eachNode(func(i *instance) { rc.memberToChange(i.addr).partial = false })
+	rc.eachNode(func(i *instance) { rc.writableMember(i.addr).mayServePartially = false })
 }
 
 // fell is an instance that is down.
 func (r *rig) fell(i *instance) {
 	i.markDown(true)
 	if i.kind != kindPeer {
-		r.c.nodeWentDown(i)
+		r.c.handleNodeSDownChange(i)
 	}
 	r.c.touch(i)
 	r.c.touch(&i.of.node)
@@ -126,9 +126,9 @@ func TestClusterCommand(t *testing.T) {
 	}
 	r.knowSettings()
 	require.Equal(t, []string{"10.0.0.51 0 0 nothing", "10.0.0.52 1 1 self", "10.0.0.53 2 1 rescue"}, hosts())
-	r.c.ownIPs["10.0.0.51"] = true
+	r.c.localIPs["10.0.0.51"] = true
 	r.loseSentinel()
-	require.Equal(t, []string{"10.0.0.51 0 1 nothing", "10.0.0.52 1 1 self", "10.0.0.53 2 1 nobody"}, hosts())
+	require.Equal(t, []string{"10.0.0.51 0 1 nothing", "10.0.0.52 1 1 self", "10.0.0.53 2 1 " + string(cluster.LossNobody)}, hosts())
 
 	require.Equal(t, "+OK", r.line("SENTINEL", "CLUSTER", "other", "MONITOR", "10.0.1.1", "7000", "2"))
 	require.Equal(t, "*2\r\n$3\r\ndrx\r\n$5\r\nother", r.line("SENTINEL", "CLUSTERS"))
@@ -195,7 +195,7 @@ func TestWhatTheLossOfAHostMeans(t *testing.T) {
 		{"10.0.0.52", "the cluster would elect a replica for each master on the host", func(r *rig, _ *redisCluster) {
 			require.Equal(t, "+OK", r.line("SENTINEL", "MAINTENANCE", "drx", "ON", "60", "FORCE"))
 		}},
-		{"10.0.0.53", "cluster-failover is watch: run `SENTINEL SET drx gosentinel-cluster-failover rescue` on each Sentinel", func(_ *rig, rc *redisCluster) { rc.proto.options.ClusterFailover = "watch" }},
+		{"10.0.0.53", "cluster-failover is watch: run `SENTINEL SET drx gosentinel-cluster-failover rescue` on each Sentinel", func(_ *rig, rc *redisCluster) { rc.template.options.ClusterFailover = "watch" }},
 		{"10.0.0.53", "1 of 3 Sentinels would remain, 2 needed: start the Sentinel at 10.0.0.52:26379", func(r *rig, _ *redisCluster) { r.loseSentinel() }},
 		{"10.0.0.53", "1 of 2 Sentinels would remain, 2 needed: add a Sentinel on another host", func(_ *rig, rc *redisCluster) {
 			for _, m := range rc.shards {
@@ -306,7 +306,7 @@ func TestRemovedWhileANodeIsForgotten(t *testing.T) {
 	r.fell(rc.instanceAt(rc.view.Node(nodeNumber(1)).Addr))
 	r.do("sentinel", "cluster", "drx", "FORGET", nodeNumber(1), "FORCE")
 	asked := r.last
-	require.NotNil(t, rc.forgets)
+	require.NotNil(t, rc.pendingForget)
 	var answers []string
 	for _, e := range r.do("sentinel", "remove", "drx") {
 		if a, ok := e.Action.(Respond); ok && a.ID == asked {
@@ -314,6 +314,6 @@ func TestRemovedWhileANodeIsForgotten(t *testing.T) {
 		}
 	}
 	require.Equal(t, []string{"-" + textNoCluster}, answers)
-	r.wait(2 * forgetPatience)
+	r.wait(2 * forgetTimeout)
 	require.Empty(t, r.c.masters)
 }

@@ -43,12 +43,12 @@ func (rc *redisCluster) sweepDue() time.Duration {
 	return rc.sweep.next
 }
 
-// troubled reports whether a master is down, so that all nodes are polled more often.
-func (rc *redisCluster) troubled() bool { return rc.sweep.down > 0 }
+// hasMasterDown reports whether a master is down, so that all nodes are polled more often.
+func (rc *redisCluster) hasMasterDown() bool { return rc.sweep.down > 0 }
 
-// touchLost re-evaluates the shards whose master is down. It sweeps immediately if the last sweep is a sweep period
+// sweepFailedShards re-evaluates the shards whose master is down. It sweeps immediately if the last sweep is a sweep period
 // old, and otherwise schedules the next one.
-func (c *Core) touchLost(rc *redisCluster) {
+func (c *Core) sweepFailedShards(rc *redisCluster) {
 	s := &rc.sweep
 	if c.now.Mono < s.next {
 		if !s.pending {
@@ -72,7 +72,7 @@ func (c *Core) touchLost(rc *redisCluster) {
 	if s.pollAll || s.down != before {
 		rc.eachNode(func(i *instance) {
 			if s.pollAll && !i.sdown {
-				c.askAnew(i) // decisions wait for its report from after the change
+				c.requestInfoNow(i) // decisions wait for its report from after the change
 			}
 			c.touch(i) // its poll period depends on how many masters are down
 		})
@@ -93,17 +93,17 @@ func (c *Core) skimNodes(rc *redisCluster, i *instance, me cluster.Node, text st
 	if err != nil || !rc.view.Agrees(&of) {
 		return false
 	}
-	if rc.noteWord(i, []cluster.Node{me, of}, c.now.Mono) {
-		c.touchLost(rc)
+	if rc.recordOwnReport(i, []cluster.Node{me, of}, c.now.Mono) {
+		c.sweepFailedShards(rc)
 	}
 	c.touch(&i.of.node)
 	return true
 }
 
-// touchOthers calls touchLost if m is a shard: something has changed that other shards may wait for.
-func (c *Core) touchOthers(m *master) {
+// sweepClusterOf calls sweepFailedShards if m is a shard: something has changed that other shards may wait for.
+func (c *Core) sweepClusterOf(m *master) {
 	if m.shard != nil {
-		c.touchLost(m.shard.of)
+		c.sweepFailedShards(m.shard.of)
 	}
 }
 
@@ -117,7 +117,7 @@ func (rc *redisCluster) endStep() {
 }
 
 // decider returns the decider that the shards share. It can be a sweep period old, which is enough to schedule an
-// election; orderNode discards it before a node is promoted. Read-only queries run concurrently and store nothing.
+// election; sendClusterFailover discards it before a node is promoted. Read-only queries run concurrently and store nothing.
 func (c *Core) decider(rc *redisCluster) *cluster.Decider {
 	s := &rc.sweep
 	maxAge := rc.sweepPeriod()
@@ -136,8 +136,8 @@ func (c *Core) decider(rc *redisCluster) *cluster.Decider {
 	return d
 }
 
-// decideShard is the decision for m, whose master is down, regardless of maintenance.
-func (c *Core) decideShard(m *master) cluster.Decision {
+// shardDecisionIgnoringMaintenance is the decision for m, whose master is down, regardless of maintenance.
+func (c *Core) shardDecisionIgnoringMaintenance(m *master) cluster.Decision {
 	rc := m.shard.of
 	index := func(d *cluster.Decider) (int, bool) {
 		return slices.BinarySearchFunc(d.Shards, m.name, func(s cluster.Lookout, name string) int { return strings.Compare(s.Name, name) })

@@ -137,17 +137,17 @@ func TestWhoTellsOfAnotherCluster(t *testing.T) {
 		nodesText(1)[:200], "", "OK",
 		nodeID(1) + " 10.0.0.1:6379@16379 myself,master - 0 0 9 connected 0-16383\n", // it was reset, and made a cluster of its own
 	} {
-		r.c.hearNodes(rc, nil, resp.Str(text))
+		r.c.handleClusterNodes(rc, nil, resp.Str(text))
 		require.Len(t, rc.view.Shards, 3, "%q", text)
 		require.Equal(t, nodeID(1), rc.view.Shards[0].Owner)
 	}
-	r.c.finish()
+	r.c.finishStep()
 	for range 100 {
-		r.c.hearNodes(rc, nil, resp.Err("NOPERM this user has no permissions to run the 'cluster|nodes' command"))
-		r.c.hearNodes(rc, nil, resp.Str(nodeID(9)+" 10.0.0.1:6379@16379 myself,master - 0 0 0 connected\n"))
+		r.c.handleClusterNodes(rc, nil, resp.Err("NOPERM this user has no permissions to run the 'cluster|nodes' command"))
+		r.c.handleClusterNodes(rc, nil, resp.Str(nodeID(9)+" 10.0.0.1:6379@16379 myself,master - 0 0 0 connected\n"))
 	}
 	lines := 0
-	for _, e := range r.c.finish() {
+	for _, e := range r.c.finishStep() {
 		if a, ok := e.Action.(Emit); ok && strings.Contains(a.Event.Line(), "cannot use the topology") {
 			lines++
 		}
@@ -168,13 +168,13 @@ func TestShardsFollowTheirSlots(t *testing.T) {
 	for range 20 {
 		r.advance(time.Second)
 		r.c.now = r.now
-		r.c.hearNodes(rc, nil, resp.Str(text))
-		r.c.finish()
+		r.c.handleClusterNodes(rc, nil, resp.Str(text))
+		r.c.finishStep()
 	}
 	require.Nil(t, r.c.byName["drx/10922"])
 	require.Len(t, r.c.byName["drx/5461"].replicas, 2)
-	r.c.hearNodes(rc, nil, resp.Str(strings.ReplaceAll(nodesText(3), " 3 connected 10", " 9 connected 10")))
-	r.c.finish()
+	r.c.handleClusterNodes(rc, nil, resp.Str(strings.ReplaceAll(nodesText(3), " 3 connected 10", " 9 connected 10")))
+	r.c.finishStep()
 	require.NotNil(t, r.c.byName["drx/10922"])
 }
 
@@ -186,12 +186,12 @@ func TestWhoFollowsAnotherThanTheOwnerIsNotChosen(t *testing.T) {
 	r := clusterOf(t)
 	text := strings.Replace(nodesText(1), "slave "+nodeID(2), "slave "+nodeID(1), 1) // 5 has been the master
 	text = strings.Replace(text, "slave "+nodeID(1), "slave "+nodeID(5), 1)          // 4 still follows it
-	r.c.hearNodes(r.c.clusters[0], nil, resp.Str(text))
-	r.c.finish()
+	r.c.handleClusterNodes(r.c.clusters[0], nil, resp.Str(text))
+	r.c.finishStep()
 	m := r.c.byName["drx/0"]
 	require.Len(t, m.replicas, 2)
 	for _, x := range m.replicas {
-		why := r.c.bars(x, &failoverRequest{})
+		why := r.c.exclusionOf(x, &failoverRequest{})
 		require.Equal(t, x.addr.IP == "10.0.0.4", why == refusal.FollowsOtherNode, "%s: %s", x.addr, why)
 	}
 }
@@ -212,16 +212,16 @@ func TestHellosOfShards(t *testing.T) {
 	r.wait(3 * time.Second)
 	rc, listening := r.c.clusters[0], []string{}
 	rc.eachNode(func(i *instance) {
-		if i.link.dual {
+		if i.link.hasPubSub {
 			listening = append(listening, i.addr.IP)
 		}
 	})
 	require.Equal(t, []string{"10.0.0.1", "10.0.0.4"}, listening)
 	m := r.c.byName["drx/5461"]
-	require.True(t, r.c.speaks(&m.instance))
-	require.False(t, r.c.speaks(&m.replicas[0].instance))
+	require.True(t, r.c.carriesShardHellos(&m.instance))
+	require.False(t, r.c.carriesShardHellos(&m.replicas[0].instance))
 	m.markDown(true)
-	require.True(t, r.c.speaks(&m.replicas[0].instance))
+	require.True(t, r.c.carriesShardHellos(&m.replicas[0].instance))
 	m.markDown(false)
 
 	r.c.receiveHello(fmt.Appendf(nil, "10.0.1.1,26379,%s,0,drx/theirs,10.0.0.5,6379,0", peerID(1)), nil, false)
@@ -234,11 +234,11 @@ func TestHellosOfShards(t *testing.T) {
 func TestANodeThatMayNotTakeOver(t *testing.T) {
 	r := clusterOf(t)
 	m := r.c.byName["drx/0"]
-	require.Empty(t, r.c.bars(m.replicas[0], &failoverRequest{}))
+	require.Empty(t, r.c.exclusionOf(m.replicas[0], &failoverRequest{}))
 	m.sdown = true
-	require.Equal(t, refusal.SourceUnreported, r.c.bars(m.replicas[0], &failoverRequest{}))
-	r.c.clusters[0].memberToChange(m.replicas[0].addr).toldAt = m.replicas[0].link.cmd.triedAt + 1
-	require.Empty(t, r.c.bars(m.replicas[0], &failoverRequest{}))
-	r.c.hearNodes(r.c.clusters[0], nil, resp.Str(strings.Replace(nodesText(1), "slave "+nodeID(1), "slave,nofailover "+nodeID(1), 1)))
-	require.Equal(t, refusal.NodeOptedOut, r.c.bars(m.replicas[0], &failoverRequest{}))
+	require.Equal(t, refusal.SourceUnreported, r.c.exclusionOf(m.replicas[0], &failoverRequest{}))
+	r.c.clusters[0].writableMember(m.replicas[0].addr).nodesReportedAt = m.replicas[0].link.cmd.dialedAt + 1
+	require.Empty(t, r.c.exclusionOf(m.replicas[0], &failoverRequest{}))
+	r.c.handleClusterNodes(r.c.clusters[0], nil, resp.Str(strings.Replace(nodesText(1), "slave "+nodeID(1), "slave,nofailover "+nodeID(1), 1)))
+	require.Equal(t, refusal.NodeOptedOut, r.c.exclusionOf(m.replicas[0], &failoverRequest{}))
 }

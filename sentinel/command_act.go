@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// monitorPatience is how long SENTINEL MONITOR waits for a DNS lookup before it fails.
-	monitorPatience = 2 * time.Second
+	// monitorLookupTimeout is how long SENTINEL MONITOR waits for a DNS lookup before it fails.
+	monitorLookupTimeout = 2 * time.Second
 	// maxPendingMonitors limits the memory that waiting commands can use.
 	maxPendingMonitors = 128
 )
@@ -25,7 +25,7 @@ const (
 //
 // Rule: R-10.
 type pendingMonitor struct {
-	place
+	scheduleEntry
 	id     ReqID
 	name   string
 	host   string
@@ -42,32 +42,32 @@ func (p *pendingMonitor) act(c *Core) {
 
 func (p *pendingMonitor) due(*Core) time.Duration { return p.until }
 
-// monitor handles SENTINEL MONITOR. It adds a master with a known IP immediately, and otherwise postpones the reply
+// monitorCommand handles SENTINEL MONITOR. It adds a master with a known IP immediately, and otherwise postpones the reply
 // until the host name has resolved.
 //
 // Rule: K-2.8, R-3, R-10.
-func (c *Core) monitor(in Request) {
+func (c *Core) monitorCommand(in Request) {
 	name, host := string(in.Args[2]), string(in.Args[3])
 	port, quorum, errorReply := cmdargs.ParseMonitor(in.Args[4], in.Args[5])
 	if errorReply != "" {
-		c.refuse(in.ID, errorReply)
+		c.replyError(in.ID, errorReply)
 		return
 	}
 	addr, ok := c.monitorAddress(host)
 	switch {
 	case !ok:
-		c.refuse(in.ID, cmdargs.InvalidAddress)
+		c.replyError(in.ID, cmdargs.InvalidAddress)
 		return
 	case port < 0 || port > 65535:
-		c.refuse(in.ID, cmdargs.PortOutOfRange)
+		c.replyError(in.ID, cmdargs.PortOutOfRange)
 		return
 	case !conf.ValidMasterName(name) || !conf.FitsHello(name):
-		c.refuse(in.ID, cmdargs.InvalidName)
+		c.replyError(in.ID, cmdargs.InvalidName)
 		return
 	}
 	p := &pendingMonitor{
 		id: in.ID, name: name, host: host, port: int(port), quorum: quorum,
-		until: c.now.Mono + monitorPatience,
+		until: c.now.Mono + monitorLookupTimeout,
 	}
 	if addr.IP != "" {
 		c.finishMonitor(p, addr)
@@ -81,7 +81,7 @@ func (c *Core) monitor(in Request) {
 // monitorAddress returns the address of host without a port, and with an empty IP if a lookup is needed. It reports
 // false if host is invalid, or if there is no room for another name or another waiting command.
 func (c *Core) monitorAddress(host string) (replication.Addr, bool) {
-	addr, ok := c.address(host, 0)
+	addr, ok := c.addressOrLookup(host, 0)
 	if !ok || addr.IP != "" {
 		return addr, ok
 	}
@@ -89,10 +89,10 @@ func (c *Core) monitorAddress(host string) (replication.Addr, bool) {
 	return addr, known && len(c.monitors) < maxPendingMonitors
 }
 
-// monitorResolved finishes each SENTINEL MONITOR that has waited for this lookup.
+// resumePendingMonitors finishes each SENTINEL MONITOR that has waited for this lookup.
 //
 // Rule: R-10.
-func (c *Core) monitorResolved(in Resolved) {
+func (c *Core) resumePendingMonitors(in Resolved) {
 	for _, p := range slices.Clone(c.monitors) {
 		if !equalFold(p.host, in.Host) {
 			continue
@@ -111,14 +111,14 @@ func (c *Core) monitorResolved(in Resolved) {
 // Rule: K-2.8, B-105.
 func (c *Core) finishMonitor(p *pendingMonitor, addr replication.Addr) {
 	c.monitors = slices.DeleteFunc(c.monitors, func(o *pendingMonitor) bool { return o == p })
-	c.drop(p)
+	c.unschedule(p)
 	isNameForbidden := !c.resolveHostnames && !isLiteral(p.host) // the setting can change during the lookup
 	switch {
 	case addr.IP == "" || isNameForbidden:
-		c.refuse(p.id, cmdargs.InvalidAddress)
+		c.replyError(p.id, cmdargs.InvalidAddress)
 		return
 	case c.nameTaken(p.name):
-		c.refuse(p.id, cmdargs.DuplicateName)
+		c.replyError(p.id, cmdargs.DuplicateName)
 		return
 	}
 	if addr.Host == "" {
@@ -129,35 +129,35 @@ func (c *Core) finishMonitor(p *pendingMonitor, addr replication.Addr) {
 	options.DownAfter, options.FailoverTimeout = c.params.DefaultDownAfter, c.params.DefaultFailoverTimeout
 	m := c.addMaster(p.name, addr, options, nil)
 	// Mark the change first, so that the view, the reply and the event all wait for its write.
-	c.changeMaster(m)
+	c.markMasterChanged(m)
 	c.publishView(m)
-	c.replySaved(p.id)
+	c.replyOnceSaved(p.id)
 	// The +monitor event follows the reply, as in Redis Sentinel (K-2.0).
 	c.announceMonitor(m)
 }
 
-// remove handles SENTINEL REMOVE, which stops monitoring a master or a whole cluster.
+// removeCommand handles SENTINEL REMOVE, which stops monitoring a master or a whole cluster.
 //
 // Rule: K-2.9, B-105.
-func (c *Core) remove(in Request) {
+func (c *Core) removeCommand(in Request) {
 	m, rc := c.optionsOrRefuse(in)
 	if m == nil {
 		return
 	}
 	if rc != nil {
-		c.change()
+		c.markChanged()
 		c.removeCluster(rc)
-		c.replySaved(in.ID)
+		c.replyOnceSaved(in.ID)
 		return
 	}
 	c.removeMaster(m)
-	c.replySaved(in.ID)
+	c.replyOnceSaved(in.ID)
 }
 
-// reset handles SENTINEL RESET. It resets each master whose name matches the pattern, and replies with their number.
+// resetCommand handles SENTINEL RESET. It resets each master whose name matches the pattern, and replies with their number.
 //
 // Rule: K-2.4.
-func (c *Core) reset(in Request) {
+func (c *Core) resetCommand(in Request) {
 	n := int64(0)
 	for _, m := range c.masters {
 		if command.Glob(string(in.Args[2]), m.name, false) {
@@ -168,40 +168,40 @@ func (c *Core) reset(in Request) {
 	c.reply(in.ID, resp.Int(n))
 }
 
-// flushConfig handles SENTINEL FLUSHCONFIG, which rewrites the configuration file even if nothing has changed.
-func (c *Core) flushConfig(in Request) {
-	c.change()
-	c.replySaved(in.ID)
+// flushConfigCommand handles SENTINEL FLUSHCONFIG, which rewrites the configuration file even if nothing has changed.
+func (c *Core) flushConfigCommand(in Request) {
+	c.markChanged()
+	c.replyOnceSaved(in.ID)
 }
 
-// isMasterDown handles SENTINEL IS-MASTER-DOWN-BY-ADDR, with which a peer requests this Sentinel's opinion of a master
+// isMasterDownCommand handles SENTINEL IS-MASTER-DOWN-BY-ADDR, with which a peer requests this Sentinel's opinion of a master
 // and, if it sends a run ID instead of "*", its vote. An invalid run ID is treated as "*", so it gets no vote. For an
 // unknown address, the reply is "not down, no vote".
 //
 // Rule: K-2.3, K-10.
-func (c *Core) isMasterDown(in Request) {
+func (c *Core) isMasterDownCommand(in Request) {
 	port, validPort := resp.ParseInt(in.Args[3])
 	epoch, validEpoch := resp.ParseInt(in.Args[4])
 	if !validPort || !validEpoch {
-		c.refuse(in.ID, textNotNumber)
+		c.replyError(in.ID, textNotNumber)
 		return
 	}
 	candidate := string(in.Args[5])
 	if !conf.ValidRunID(candidate) {
 		candidate = "*"
 	}
-	m := c.findMaster(string(in.Args[2]), port)
+	m := c.findMasterByAddr(string(in.Args[2]), port)
 	if m == nil {
 		c.reply(in.ID, resp.List(resp.Int(0), resp.Str("*"), resp.Int(0)))
 		return
 	}
-	c.answerAsk(m, in, epoch, candidate)
+	c.handleIsMasterDown(m, in, epoch, candidate)
 }
 
-// findMaster returns the master at an address, or nil. It uses only cached IPs, because a vote must not wait for DNS.
+// findMasterByAddr returns the master at an address, or nil. It uses only cached IPs, because a vote must not wait for DNS.
 //
 // Rule: K-2.3, R-10.
-func (c *Core) findMaster(host string, port int64) *master {
+func (c *Core) findMasterByAddr(host string, port int64) *master {
 	if port < 0 || port > 65535 {
 		return nil
 	}
@@ -214,11 +214,11 @@ func (c *Core) findMaster(host string, port int64) *master {
 	return c.byAddr.Find(a)
 }
 
-// simulateFailure handles SENTINEL SIMULATE-FAILURE, which sets the points of a failover at which this Sentinel
+// simulateFailureCommand handles SENTINEL SIMULATE-FAILURE, which sets the points of a failover at which this Sentinel
 // crashes, for testing. As in Redis Sentinel, every call first clears the previous points, even with "help".
 //
 // Rule: K-2.15, B-750.
-func (c *Core) simulateFailure(in Request) {
+func (c *Core) simulateFailureCommand(in Request) {
 	c.simulate = 0
 	for _, mode := range in.Args[2:] {
 		switch strings.ToLower(string(mode)) {
@@ -232,7 +232,7 @@ func (c *Core) simulateFailure(in Request) {
 			c.reply(in.ID, resp.List(resp.Str("crash-after-election"), resp.Str("crash-after-promotion")))
 			return
 		default:
-			c.refuse(in.ID, "ERR Unknown failure simulation specified")
+			c.replyError(in.ID, "ERR Unknown failure simulation specified")
 			return
 		}
 	}

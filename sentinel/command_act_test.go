@@ -162,8 +162,8 @@ func TestReset(t *testing.T) {
 	require.Equal(t, "+OK", r.line("sentinel", "monitor", "m2", "10.0.0.5", "6379", "1"))
 	r.step(Persisted{Seq: 1})
 	m := r.c.byName["mm"]
-	m.sdown, m.link.downs, m.odown, m.killSent, m.rebooted = true, 1, true, true, true
-	m.ballot.Vote = "somebody"
+	m.sdown, m.link.sdownUsers, m.odown, m.killSent, m.rebooted = true, 1, true, true, true
+	m.ballot.Vote = "another"
 	m.runID, m.infoText, m.infoAt = "x", "cached", r.now.Mono-5*time.Second
 	m.role = replication.Replica
 	m.failover.state, m.failover.promoted = stateWaitPromotion, m.replicas[0]
@@ -304,10 +304,10 @@ func TestSimulateFailure(t *testing.T) {
 	require.Equal(t, afterPromotion, r.c.simulate)
 
 	r.c.simulateCrash(afterElection)
-	require.Empty(t, r.c.out)
-	r.c.change()
+	require.Empty(t, r.c.effects)
+	r.c.markChanged()
 	r.c.simulateCrash(afterPromotion)
-	require.Equal(t, []string{"# Sentinel CRASH because of SENTINEL simulate-failure *", "exit 99 *"}, told(r.c.out), "after the write")
+	require.Equal(t, []string{"# Sentinel CRASH because of SENTINEL simulate-failure *", "exit 99 *"}, told(r.c.effects), "after the write")
 }
 
 // Rule: K-2.5, B-740.
@@ -316,7 +316,7 @@ func TestFailoverRefuses(t *testing.T) {
 	require.Equal(t, "-NOGOODSLAVE No suitable replica to promote", r.line("sentinel", "failover", "mm"))
 	r.c.byName["mm"].failover.state = stateWaitPromotion
 	r.c.failoverCommand(request(9, "sentinel", "failover", "mm"))
-	require.Equal(t, "-INPROG Failover already in progress", wire(r.c.finish()[0].Action.(Respond).Value))
+	require.Equal(t, "-INPROG Failover already in progress", wire(r.c.finishStep()[0].Action.(Respond).Value))
 }
 
 // Rule: K-5, B-421, W-31.

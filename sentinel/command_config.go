@@ -24,45 +24,45 @@ func (c *Core) settings() cmdargs.Settings {
 	}
 }
 
-// config handles SENTINEL CONFIG GET and SET.
+// configCommand handles SENTINEL CONFIG GET and SET.
 //
 // Rule: K-2.11, C-88.
-func (c *Core) config(in Request) {
+func (c *Core) configCommand(in Request) {
 	switch verb := strings.ToLower(string(in.Args[2])); {
 	case verb == "get":
 		c.reply(in.ID, c.settings().Get(in.Args[3:]))
 	case verb == "set" && len(in.Args) > 4:
 		c.configSet(in)
 	default:
-		c.refuse(in.ID, cmdargs.ConfigUsage)
+		c.replyError(in.ID, cmdargs.ConfigUsage)
 	}
 }
 
 // configSet validates all pairs before it applies any, so a rejected command changes nothing. If the announced address
 // changes, it sends hellos immediately so that peers can still reach this Sentinel.
 func (c *Core) configSet(in Request) {
-	change, errorReply := c.settings().ParseSet(in.Args[3:], c.general.SecretFiles.Find(conf.SentinelPassFile, ""))
+	change, errorReply := c.settings().ParseSet(in.Args[3:], c.globalConf.SecretFiles.Find(conf.SentinelPassFile, ""))
 	if errorReply != "" {
-		c.refuse(in.ID, errorReply)
+		c.replyError(in.ID, errorReply)
 		return
 	}
 	if errorReply := change.ErrorIfNamesSaved; errorReply != "" && c.savesHostNames(change.To.AnnounceHostnames) {
-		c.refuse(in.ID, errorReply)
+		c.replyError(in.ID, errorReply)
 		return
 	}
-	user, pass, announced := c.peerUser, c.peerPass, c.announced()
-	c.change()
+	user, pass, announced := c.peerUser, c.peerPass, c.announceSettings()
+	c.markChanged()
 	for _, key := range change.Keys {
 		c.applySetting(key, change.To)
 	}
-	c.replySaved(in.ID)
+	c.replyOnceSaved(in.ID)
 	if user != c.peerUser || pass != c.peerPass {
-		c.reloginPeers()
+		c.closePeerLinks()
 	}
-	if announced != c.announced() {
-		c.movedAt = c.now.Mono
+	if announced != c.announceSettings() {
+		c.announceChangedAt = c.now.Mono
 		for _, m := range c.masters {
-			c.helloAll(m)
+			c.broadcastHello(m)
 		}
 	}
 }
@@ -73,7 +73,7 @@ func (c *Core) applySetting(key cmdargs.Key, to cmdargs.Settings) {
 	case cmdargs.ResolveHostnames:
 		c.resolveHostnames = to.ResolveHostnames
 	case cmdargs.AnnounceHostnames:
-		c.announceNames(to.AnnounceHostnames)
+		c.setAnnounceHostnames(to.AnnounceHostnames)
 	case cmdargs.AnnounceIP:
 		c.setAnnounceIP(to.AnnounceIP)
 	case cmdargs.AnnouncePort:
@@ -116,16 +116,16 @@ func (c *Core) announcedHost() string {
 	return c.announceIP
 }
 
-// announced returns the settings that determine the addresses in a hello, in a form that can be compared.
-func (c *Core) announced() [3]string {
+// announceSettings returns the settings that determine the addresses in a hello, in a form that can be compared.
+func (c *Core) announceSettings() [3]string {
 	return [...]string{c.announcedHost(), itoa(c.announcePort), yesNo(c.announceHostnames)}
 }
 
-// announceNames sets announce-hostnames. That changes the form of every address that clients get and that the file
+// setAnnounceHostnames sets announce-hostnames. That changes the form of every address that clients get and that the file
 // contains, so each master's view and saved record must be rebuilt.
 //
 // Rule: B-1121.
-func (c *Core) announceNames(useNames bool) {
+func (c *Core) setAnnounceHostnames(useNames bool) {
 	if c.announceHostnames == useNames {
 		return
 	}
@@ -136,10 +136,10 @@ func (c *Core) announceNames(useNames bool) {
 	}
 }
 
-// reloginPeers closes all connections to peers, so that they reconnect with the new credentials.
+// closePeerLinks closes all connections to peers, so that they reconnect with the new credentials.
 //
 // Rule: B-120.
-func (c *Core) reloginPeers() {
+func (c *Core) closePeerLinks() {
 	for _, m := range c.masters {
 		for _, p := range m.peers {
 			c.closeLink(p.link)
@@ -147,10 +147,10 @@ func (c *Core) reloginPeers() {
 	}
 }
 
-// debug handles SENTINEL DEBUG, which lists or changes the timer periods. Changes are not saved.
+// debugCommand handles SENTINEL DEBUG, which lists or changes the timer periods. Changes are not saved.
 //
 // Rule: K-2.12.
-func (c *Core) debug(in Request) {
+func (c *Core) debugCommand(in Request) {
 	c.reply(in.ID, cmdargs.Debug(&c.params, in.Args[2:]))
 	if len(in.Args) > 2 {
 		c.touchEverything()

@@ -17,9 +17,9 @@ import (
 //
 // Rule: G-60, G-61, K-2.21.
 
-// forgetQuiet is how long a peer must have sent no hello before it can be removed. A running peer sends one every two
+// forgetMinSilence is how long a peer must have sent no hello before it can be removed. A running peer sends one every two
 // seconds.
-const forgetQuiet = 30 * time.Second
+const forgetMinSilence = 30 * time.Second
 
 // forgetCommand handles SENTINEL FORGET.
 func (c *Core) forgetCommand(in Request) {
@@ -30,7 +30,7 @@ func (c *Core) forgetCommand(in Request) {
 	args, ok := cmdargs.ParseForget(words)
 	switch {
 	case !ok:
-		c.refuse(in.ID, "ERR syntax error")
+		c.replyError(in.ID, "ERR syntax error")
 	case args.IsReplica:
 		c.forgetReplica(in, args.Host, args.Port, args.Force)
 	default:
@@ -50,25 +50,25 @@ func (c *Core) forgetReplica(in Request, host, port string, force bool) {
 	var r *replica
 	if n, ok := resp.ParseInt(port); ok {
 		// Clamping keeps an invalid port invalid where int has 32 bits.
-		if at, ok := c.addressAsKnown(host, int(min(max(n, -1), 1<<16))); ok {
+		if at, ok := c.cachedAddress(host, int(min(max(n, -1), 1<<16))); ok {
 			r = m.findReplica(at)
 		}
 	}
 	switch {
 	case r == nil:
-		c.refuse(in.ID, forwarding.NoSuchReplica)
+		c.replyError(in.ID, forwarding.NoSuchReplica)
 	case m.failover.state != stateNone:
-		c.refuse(in.ID, refusal.InProgress.String())
-	case !m.sdown && m.listed(r) != nil:
-		c.refuse(in.ID, refusal.StillReplica{Replica: r.name}.String())
-	case m.refuseForgetMember(r) != nil:
-		c.refuse(in.ID, m.refuseForgetMember(r).String())
+		c.replyError(in.ID, refusal.InProgress.String())
+	case !m.sdown && m.infoEntryOf(r) != nil:
+		c.replyError(in.ID, refusal.StillReplica{Replica: r.name}.String())
+	case m.forgetMemberRefusal(r) != nil:
+		c.replyError(in.ID, m.forgetMemberRefusal(r).String())
 	default:
 		m.forgetMember(r.addr)
 		c.logLine(event.LevelNotice, "Replica "+r.name+" of '"+m.name+"' removed by SENTINEL FORGET")
 		c.removeReplica(m, r)
 		w := &ackWaiter{id: in.ID, saved: true, force: force}
-		c.forward(w, m, in, forwarding.Command{Kind: forwarding.ForgetReplica, Replica: r.addr})
+		c.forwardToPeers(w, m, in, forwarding.Command{Kind: forwarding.ForgetReplica, Replica: r.addr})
 		c.awaitAcks(w)
 	}
 }
@@ -93,33 +93,33 @@ func (c *Core) forgetSentinel(in Request, id string, force bool) {
 		if p == nil {
 			continue
 		}
-		if why := c.refuseForget(p, force); why != nil {
-			c.refuse(in.ID, why.String())
+		if why := c.whyKeepPeer(p, force); why != nil {
+			c.replyError(in.ID, why.String())
 			return
 		}
 		targets = append(targets, p)
 	}
 	if len(targets) == 0 {
-		c.refuse(in.ID, forwarding.NoSuchSentinel)
+		c.replyError(in.ID, forwarding.NoSuchSentinel)
 		return
 	}
 	w := &ackWaiter{id: in.ID, saved: true, force: force}
 	for _, p := range targets {
 		c.logLine(event.LevelNotice, "Sentinel "+p.runID+" of '"+p.of.name+"' removed by SENTINEL FORGET")
 		c.removePeer(p)
-		c.forward(w, p.of, in, forwarding.Command{Kind: forwarding.ForgetSentinel, RunID: id})
+		c.forwardToPeers(w, p.of, in, forwarding.Command{Kind: forwarding.ForgetSentinel, RunID: id})
 	}
 	c.awaitAcks(w)
 }
 
-// refuseForget returns why p must not be removed, or nil. Removing a voter lowers the majority that an election needs.
-func (c *Core) refuseForget(p *peer, force bool) refusal.Reason {
+// whyKeepPeer returns why p must not be removed, or nil. Removing a voter lowers the majority that an election needs.
+func (c *Core) whyKeepPeer(p *peer, force bool) refusal.Reason {
 	m := p.of
-	usable, voters := c.usable(m), m.voters()
+	usable, voters := c.usableSentinels(m), m.voters()
 	// If all the Sentinels that the operator expects are usable, the remaining voters must be stale.
 	hasExpected := m.expectedSentinels() > 0 && usable >= m.expectedSentinels()
 	switch {
-	case !p.sdown || c.now.Mono-p.heardAt < forgetQuiet:
+	case !p.sdown || c.now.Mono-p.helloReceivedAt < forgetMinSilence:
 		return refusal.StillRunning{RunID: p.runID}
 	case m.failover.state != stateNone:
 		return refusal.InProgress
@@ -130,11 +130,11 @@ func (c *Core) refuseForget(p *peer, force bool) refusal.Reason {
 	return nil
 }
 
-// recallReplicas restores the replicas that SENTINEL RESET has dropped, if the master goes down before its INFO has
+// restoreResetReplicas restores the replicas that SENTINEL RESET has dropped, if the master goes down before its INFO has
 // listed them again. Only the master reports its replicas, so otherwise there would never be one to promote.
 //
 // Rule: G-62.
-func (c *Core) recallReplicas(m *master) {
+func (c *Core) restoreResetReplicas(m *master) {
 	forgotten := m.forgotten
 	m.clearForgotten()
 	known := len(m.replicas)
@@ -144,13 +144,13 @@ func (c *Core) recallReplicas(m *master) {
 		}
 	}
 	if len(m.replicas) > known {
-		c.changeMaster(m)
+		c.markMasterChanged(m)
 		c.logLine(event.LevelWarning, "RESET of '"+m.name+"': the master is not responding, so its known replicas were kept")
 	}
 }
 
-// addresses returns the addresses of m's replicas, except those that an unrelated server may have taken over.
-func (m *master) addresses() (all []replication.Addr) {
+// replicaAddresses returns the addresses of m's replicas, except those that an unrelated server may have taken over.
+func (m *master) replicaAddresses() (all []replication.Addr) {
 	for _, r := range m.replicas {
 		if !r.identity.isReused {
 			all = append(all, r.addr)

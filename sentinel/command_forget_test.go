@@ -33,7 +33,7 @@ func TestForgetReplica(t *testing.T) {
 	require.Len(t, m.replicas, 2)
 	m.failover.state = stateWaitStart
 	r.c.forgetCommand(request(9, "sentinel", "forget", "mm", "replica", "10.0.0.2", "7000"))
-	require.Equal(t, "-INPROG Failover already in progress", wire(r.c.finish()[0].Action.(Respond).Value))
+	require.Equal(t, "-INPROG Failover already in progress", wire(r.c.finishStep()[0].Action.(Respond).Value))
 	m.failover.state = stateNone
 	r.do("sentinel", "forget", "mm", "replica", "10.0.0.2", "7000")
 	require.Contains(t, strings.Join(told(r.wait(forwarding.AckTimeout)), "\n"),
@@ -57,7 +57,7 @@ func TestForgetSentinel(t *testing.T) {
 	require.Equal(t, "-ERR syntax error", r.line("sentinel", "forget", "mm", "sentinel", peerID(1), "now"))
 	for _, p := range m.peers[:2] {
 		p.sdown = false
-		p.link.downs = 0
+		p.link.sdownUsers = 0
 	}
 	r.c.forgetCommand(request(9, "sentinel", "forget", "mm", "sentinel", m.peers[2].runID))
 	require.Equal(t, 3, m.voters(), "with a majority there is nothing to override")
@@ -70,9 +70,9 @@ func TestForeignReplicaNever(t *testing.T) {
 	m.copies.last.ReplID = "a"
 	x := m.replicas[0]
 	x.info.ReplID = "b"
-	require.Empty(t, r.c.decision(x.of).of(x).Candidate.Barred)
+	require.Empty(t, r.c.decision(x.of).reportOf(x).Candidate.Barred)
 	require.Equal(t, "+OK", r.line("sentinel", "set", "mm", "gosentinel-foreign-replica", "NEVER"))
 	m.copies.last.ReplID = "a"
-	require.Equal(t, "it holds a different data set", r.c.decision(x.of).of(x).Candidate.Barred)
+	require.Equal(t, "it holds a different data set", r.c.decision(x.of).reportOf(x).Candidate.Barred)
 	require.Equal(t, "-ERR Invalid argument 'first' for SENTINEL SET 'gosentinel-foreign-replica'", r.line("sentinel", "set", "mm", "gosentinel-foreign-replica", "first"))
 }

@@ -11,8 +11,8 @@ import (
 
 // These limit the work of one Look, because no step can run until it returns.
 const (
-	lookRows  = 64   // instances in a listing
-	lookLines = 1000 // masters in INFO or ROLE, which are cheaper to write
+	maxLookRows    = 64   // instances in a listing
+	maxLookMasters = 1000 // masters in INFO or ROLE, which are cheaper to write
 )
 
 // look is one call of Core.Look. Each of its methods in handlers returns Text with the reply appended, or nil if the
@@ -37,9 +37,9 @@ func CanLook(cmd *command.Command) bool { return handlers[cmd.FullName].look != 
 // Rule: K-2.1, K-3, K-4, E-40.
 func (c *Core) Look(dst []byte, now Stamp, cmd *command.Command, args [][]byte, proto int) ([]byte, bool) {
 	h := handlers[cmd.FullName]
-	hasUnsavedState := c.seq > c.durableSeq                // a step can hold the reply until the write has returned
-	isTickLate := now.Mono-c.lastTick > tickEvery+stallMin // the next step may detect a stall and enter TILT
-	if h.look == nil || hasUnsavedState || c.dying || isTickLate {
+	hasUnsavedState := c.seq > c.durableSeq                 // a step can hold the reply until the write has returned
+	isTickLate := now.Mono-c.lastTick > tickPeriod+stallMin // the next step may detect a stall and enter TILT
+	if h.look == nil || hasUnsavedState || c.isExiting || isTickLate {
 		return dst, false
 	}
 	if text := h.look(look{resptable.Table{Text: dst, Proto: proto}, c, max(now.Mono, c.now.Mono), args}); text != nil {
@@ -49,7 +49,7 @@ func (c *Core) Look(dst []byte, now Stamp, cmd *command.Command, args [][]byte, 
 }
 
 func (l look) masters() []byte {
-	if !l.list(len(l.c.masters)) {
+	if !l.startList(len(l.c.masters)) {
 		return nil
 	}
 	l.printer().masters()
@@ -57,18 +57,18 @@ func (l look) masters() []byte {
 }
 
 func (l look) master() []byte {
-	if m := l.named(); m != nil {
+	if m := l.masterOrError(); m != nil {
 		l.printer().master(m)
 	}
 	return l.Text
 }
 
 func (l look) replicas() []byte {
-	m := l.named()
+	m := l.masterOrError()
 	if m == nil {
 		return l.Text
 	}
-	if !l.list(m.announced(l.at)) {
+	if !l.startList(m.countAnnouncedReplicas(l.at)) {
 		return nil
 	}
 	l.printer().replicas(m)
@@ -76,11 +76,11 @@ func (l look) replicas() []byte {
 }
 
 func (l look) peers() []byte {
-	m := l.named()
+	m := l.masterOrError()
 	if m == nil {
 		return l.Text
 	}
-	if !l.list(len(m.listedPeers(l.at))) {
+	if !l.startList(len(m.listedPeers(l.at))) {
 		return nil
 	}
 	l.printer().peers(m)
@@ -88,7 +88,7 @@ func (l look) peers() []byte {
 }
 
 func (l look) quorum() []byte {
-	if m := l.named(); m != nil {
+	if m := l.masterOrError(); m != nil {
 		l.Value(l.c.quorumReply(m))
 	}
 	return l.Text
@@ -100,7 +100,7 @@ func (l look) myID() []byte {
 }
 
 func (l look) role() []byte {
-	if len(l.c.masters) > lookLines {
+	if len(l.c.masters) > maxLookMasters {
 		return nil
 	}
 	l.Value(l.c.roleReply())
@@ -110,8 +110,8 @@ func (l look) role() []byte {
 // printer returns a printer that writes directly into the reply.
 func (l *look) printer() printer { return printer{&l.Table, l.c, l.at} }
 
-// named returns the master that argument 2 names. If there is none, it appends the error reply and returns nil.
-func (l *look) named() *master {
+// masterOrError returns the master that argument 2 names. If there is none, it appends the error reply and returns nil.
+func (l *look) masterOrError() *master {
 	m := l.c.byName[string(l.args[2])]
 	if m == nil {
 		l.Value(resp.Err(textNoMaster))
@@ -119,17 +119,17 @@ func (l *look) named() *master {
 	return m
 }
 
-// list appends the header of a reply with n rows. It reports false instead if n exceeds lookRows.
-func (l *look) list(n int) bool {
-	if n > lookRows {
+// startList appends the header of a reply with n rows. It reports false instead if n exceeds maxLookRows.
+func (l *look) startList(n int) bool {
+	if n > maxLookRows {
 		return false
 	}
 	l.ArrayHeader(n)
 	return true
 }
 
-// announced counts the replicas that SENTINEL REPLICAS shows. Look needs the number first, for the array header.
-func (m *master) announced(at time.Duration) (n int) {
+// countAnnouncedReplicas counts the replicas that SENTINEL REPLICAS shows. Look needs the number first, for the array header.
+func (m *master) countAnnouncedReplicas(at time.Duration) (n int) {
 	for _, r := range m.listedReplicas(at) {
 		if r.isAnnounced() {
 			n++
@@ -140,8 +140,8 @@ func (m *master) announced(at time.Duration) (n int) {
 
 // info appends the sentinel section of INFO as a bulk string, in place, so that it allocates nothing.
 func (l look) info() []byte {
-	if len(l.c.masters) > lookLines {
+	if len(l.c.masters) > maxLookMasters {
 		return nil
 	}
-	return replies.EndBulk(l.c.infoSection(replies.StartBulk(l.Text), l.at), len(l.Text))
+	return replies.EndBulk(l.c.appendInfoSection(replies.StartBulk(l.Text), l.at), len(l.Text))
 }

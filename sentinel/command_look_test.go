@@ -46,15 +46,15 @@ func TestLookAnswersAsAStep(t *testing.T) {
 	for _, change := range []func(){
 		func() {},
 		func() { m.replicas[0].info.Announced = false },
-		func() { m.peers[0].opinionDown, m.peers[0].answeredAt = true, r.now.Mono-time.Second },
+		func() { m.peers[0].opinionDown, m.peers[0].opinionAt = true, r.now.Mono-time.Second },
 		func() { m.peers[1].leader, m.peers[1].leaderEpoch = testID, 7 },
 		func() { m.options.NotificationScript, m.options.ClientReconfigScript = "/n", "/r" },
 		func() { r.c.announceHostnames = true },
 		func() { r.c.tilt, r.c.tiltAt = true, r.now.Mono },
 		func() { r.c.saveError = "No space left on device" },
 		func() {
-			m.peers[0].sdown, m.peers[0].link.downs = true, 1
-			m.peers[1].sdown, m.peers[1].link.downs = true, 1
+			m.peers[0].sdown, m.peers[0].link.sdownUsers = true, 1
+			m.peers[1].sdown, m.peers[1].link.sdownUsers = true, 1
 		},
 	} {
 		change()
@@ -91,7 +91,7 @@ func TestLookShowsNothingThatIsNotOnDisk(t *testing.T) {
 func TestLookSaysNothingWhenTicksAreLate(t *testing.T) {
 	r := newRig(t, around(watched("mm", "10.0.0.1", 6379, 2), 1, 1))
 	r.wait(time.Second)
-	r.now.Mono = r.c.lastTick + tickEvery + stallMin
+	r.now.Mono = r.c.lastTick + tickPeriod + stallMin
 	require.Equal(t, len(looked), r.allLooks())
 	r.now.Mono++
 	require.Zero(t, r.allLooks())
@@ -105,11 +105,11 @@ func TestLookIsShort(t *testing.T) {
 	add := func() {
 		boot.Masters = append(boot.Masters, watched(fmt.Sprint("m", len(boot.Masters)), "10.0.0.1", 1+len(boot.Masters), 2).Masters[0])
 	}
-	for range lookRows {
+	for range maxLookRows {
 		add()
 	}
 	most := boot.Masters[0]
-	for i := range lookRows {
+	for i := range maxLookRows {
 		most.Replicas = append(most.Replicas, conf.Endpoint{Host: "10.0.0.2", Port: 1 + i})
 		most.Sentinels = append(most.Sentinels, conf.Peer{Addr: conf.Endpoint{Host: "10.0.0.3", Port: 1 + i}, RunID: fmt.Sprintf("%040d", i)})
 	}
@@ -130,7 +130,7 @@ func TestLookIsShort(t *testing.T) {
 	}
 	require.True(t, can(boot, "INFO"))
 	require.True(t, can(boot, "ROLE"))
-	for len(boot.Masters) <= lookLines {
+	for len(boot.Masters) <= maxLookMasters {
 		add()
 	}
 	require.False(t, can(boot, "INFO"))

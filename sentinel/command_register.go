@@ -20,8 +20,8 @@ const (
 	maxApplicants = 16
 	// applicantTTL is how long the result of such a check is used.
 	applicantTTL = 2 * time.Second
-	// registerPoll is the least time between INFO requests that registrations cause.
-	registerPoll = 100 * time.Millisecond
+	// registerInfoInterval is the least time between INFO requests that registrations cause.
+	registerInfoInterval = 100 * time.Millisecond
 )
 
 // registerCommand handles SENTINEL REGISTER, with which a supervisor announces its server and learns how this Sentinel
@@ -34,22 +34,22 @@ func (c *Core) registerCommand(in Request) {
 		return
 	}
 	port, validPort := hello.ParsePort(string(in.Args[4]))
-	addr, validHost := c.address(string(in.Args[3]), port)
+	addr, validHost := c.addressOrLookup(string(in.Args[3]), port)
 	runID := string(in.Args[5])
 	conditions, validConditions := cmdargs.ParseConditions(in.Args[6:])
 	switch {
-	case m.ofCluster() && m.shard == nil:
-		c.refuse(in.ID, "ERR SENTINEL REGISTER is not supported for a Redis Cluster node that is monitored as a master")
+	case m.belongsToCluster() && m.shard == nil:
+		c.replyError(in.ID, "ERR SENTINEL REGISTER is not supported for a Redis Cluster node that is monitored as a master")
 	case !validPort || !conf.ValidRunID(runID):
-		c.refuse(in.ID, "ERR Invalid port or run ID for SENTINEL REGISTER")
+		c.replyError(in.ID, "ERR Invalid port or run ID for SENTINEL REGISTER")
 	case !validHost:
-		c.refuse(in.ID, "ERR Invalid host for SENTINEL REGISTER. A host name needs resolve-hostnames yes")
+		c.replyError(in.ID, "ERR Invalid host for SENTINEL REGISTER. A host name needs resolve-hostnames yes")
 	case !validConditions:
-		c.refuse(in.ID, "ERR syntax error")
+		c.replyError(in.ID, "ERR syntax error")
 	default:
 		c.recordConditions(m, addr, runID, conditions)
-		role, reason := c.register(m, addr, runID)
-		reply := c.registration(m)
+		role, reason := c.registerServer(m, addr, runID)
+		reply := c.groupRegistration(m)
 		reply.Role, reply.Reason, reply.Reliance = role, refusal.Text(reason), c.reliance(m, addr, runID)
 		if m.shard != nil {
 			reply.Standing, reply.MasterID = c.nodeStanding(m, addr), m.shard.owner
@@ -58,8 +58,8 @@ func (c *Core) registerCommand(in Request) {
 	}
 }
 
-// registration returns the fields of the reply that describe the group rather than the registering server.
-func (c *Core) registration(m *master) replies.Registration {
+// groupRegistration returns the fields of the reply that describe the group rather than the registering server.
+func (c *Core) groupRegistration(m *master) replies.Registration {
 	reply := replies.Registration{
 		SentinelID: c.myID, Voters: m.voters(), Quorum: m.options.Quorum,
 		SyncReplicas: m.sync.record.Replicas, IsFailingOver: m.failover.state != stateNone,
@@ -73,7 +73,7 @@ func (c *Core) registration(m *master) replies.Registration {
 		reply.FinalOffset = m.final.offset
 	}
 	reply.NewestRevision, _ = c.newestRevision(m)
-	if memory := m.currentInstance().resources(); memory != nil {
+	if memory := m.announcedInstance().resources(); memory != nil {
 		reply.MasterLimit = memory.MaxMemoryBytes
 	}
 	return reply
@@ -86,14 +86,14 @@ func (c *Core) registration(m *master) replies.Registration {
 //
 // Rule: M-102.
 func (c *Core) nodeStanding(m *master, addr replication.Addr) membership.Standing {
-	current := m.currentInstance()
+	current := m.announcedInstance()
 	if m.instanceAt(addr) != current {
 		if current.reportedOnThisConnection() && !current.sdown && current.info.Role == replication.Master {
 			return membership.Replaced
 		}
 		return membership.Secondary
 	}
-	if m.odown && c.decideShard(m).Row == cluster.RowUnsafe {
+	if m.odown && c.shardDecisionIgnoringMaintenance(m).Row == cluster.RowUnsafe {
 		return membership.Named // the promotion is on hold until the master returns
 	}
 	for _, r := range m.replicas {
@@ -116,9 +116,9 @@ func (c *Core) nodeStanding(m *master, addr replication.Addr) membership.Standin
 func (c *Core) reliance(m *master, addr replication.Addr, runID string) membership.Reliance {
 	record, self := &m.sync.record, m.instanceAt(addr)
 	group := membership.Group{
-		IsMaster: self == m.currentInstance(), IsMember: record.HasProcess(runID), SyncReplicas: record.Replicas,
+		IsMaster: self == m.announcedInstance(), IsMember: record.HasProcess(runID), SyncReplicas: record.Replicas,
 		Serving:         m.reportedOnThisConnection() && !m.sdown && m.role == replication.Master && m.copies.history.Pending == 0,
-		IsShardStopping: m.shard != nil && m.currentInstance().process.isStopping,
+		IsShardStopping: m.shard != nil && m.announcedInstance().process.isStopping,
 	}
 	if m.wantsSync() && c.syncStatus(m).State != status.SyncActive {
 		group.Serving = false
@@ -136,9 +136,9 @@ func (c *Core) reliance(m *master, addr replication.Addr, runID string) membersh
 	return group.Reliance()
 }
 
-// register returns the role in which this Sentinel counts the server, and the reason if that is pending. It also
+// registerServer returns the role in which this Sentinel counts the server, and the reason if that is pending. It also
 // starts the admission of an unknown server, and refreshes the INFO of a known one.
-func (c *Core) register(m *master, addr replication.Addr, runID string) (membership.Role, refusal.Reason) {
+func (c *Core) registerServer(m *master, addr replication.Addr, runID string) (membership.Role, refusal.Reason) {
 	i := m.instanceAt(addr)
 	if i == nil && m.shard != nil {
 		return membership.Pending, refusal.PendingNotInShard
@@ -150,14 +150,14 @@ func (c *Core) register(m *master, addr replication.Addr, runID string) (members
 		i.process.noteSupervised()
 	}
 	// A supervisor polls quickly while its server starts or stops, which is when INFO changes.
-	if i.connected() && !i.infoPoll.isAwaited && c.now.Mono-i.infoAsked >= registerPoll {
-		c.askAnew(i)
+	if i.connected() && !i.infoPoll.isAwaited && c.now.Mono-i.infoQueriedAt >= registerInfoInterval {
+		c.requestInfoNow(i)
 	}
 	reason := c.whyPending(i, runID)
 	switch {
 	case reason != nil:
 		return membership.Pending, reason
-	case i == m.currentInstance():
+	case i == m.announcedInstance():
 		return membership.Master, nil
 	case m.sync.record.HasProcess(runID):
 		return membership.Member, nil
@@ -171,8 +171,8 @@ func (c *Core) register(m *master, addr replication.Addr, runID string) (members
 // Rule: M-2.
 func (c *Core) whyPending(i *instance, runID string) refusal.Reason {
 	m, in := i.of, &i.info
-	isMaster := i == m.currentInstance()
-	inSync := in.Role == replication.Replica && in.LinkUp && in.ReplID == m.currentInstance().info.ReplID
+	isMaster := i == m.announcedInstance()
+	inSync := in.Role == replication.Replica && in.LinkUp && in.ReplID == m.announcedInstance().info.ReplID
 	switch {
 	case !i.reportedOnThisConnection() || i.runID != runID:
 		return refusal.PendingUnreached
@@ -196,9 +196,11 @@ func (c *Core) whyPending(i *instance, runID string) refusal.Reason {
 //
 // Rule: M-3.
 func (c *Core) admitApplicant(m *master, addr replication.Addr, runID string) refusal.Reason {
-	isExpired := func(query *guide) bool { return query.over && c.now.Mono > query.asked+applicantTTL+selectMax }
+	isExpired := func(query *serverProbe) bool {
+		return query.isDone && c.now.Mono > query.sentAt+applicantTTL+selectionTimeout
+	}
 	m.applicants = slices.DeleteFunc(m.applicants, isExpired)
-	k := slices.IndexFunc(m.applicants, func(query *guide) bool { return query.addr.Same(addr) })
+	k := slices.IndexFunc(m.applicants, func(query *serverProbe) bool { return query.addr.Same(addr) })
 	switch {
 	case c.isUndeclared(m.options.Servers, addr):
 		return refusal.PendingUndeclared
@@ -207,13 +209,13 @@ func (c *Core) admitApplicant(m *master, addr replication.Addr, runID string) re
 	case len(m.replicas) >= maxReplicas || k < 0 && len(m.applicants) >= maxApplicants:
 		return refusal.PendingLimit
 	case k < 0:
-		m.applicants = append(m.applicants, c.queryAside(m, addr, 0))
+		m.applicants = append(m.applicants, c.probeUnmonitored(m, addr, 0))
 		return refusal.PendingCheck
-	case !m.applicants[k].over:
+	case !m.applicants[k].isDone:
 		return refusal.PendingCheck
 	}
 	query := m.applicants[k]
-	source, _ := c.addressAsKnown(query.info.MasterHost, query.info.MasterPort)
+	source, _ := c.cachedAddress(query.info.MasterHost, query.info.MasterPort)
 	applicant := membership.Applicant{
 		RunID: runID, Info: &query.info, FollowsMaster: source.Same(m.addr),
 		SharesHistory: m.isGroupReplID(query.info.ReplID),
@@ -221,12 +223,12 @@ func (c *Core) admitApplicant(m *master, addr replication.Addr, runID string) re
 	reason := refusal.Quote(applicant.Refusal())
 	if reason == nil {
 		m.applicants = slices.Delete(m.applicants, k, k+1)
-		c.learnReplica(m, replication.Reported{Host: addr.Host, Port: addr.Port})
+		c.addListedReplica(m, replication.Reported{Host: addr.Host, Port: addr.Port})
 		return refusal.PendingRegistered
 	}
-	if c.now.Mono > query.asked+applicantTTL {
+	if c.now.Mono > query.sentAt+applicantTTL {
 		c.renewLookup(addr.Host)
-		m.applicants[k] = c.queryAside(m, c.names.Rotate(addr, query.round+1), query.round+1)
+		m.applicants[k] = c.probeUnmonitored(m, c.names.Rotate(addr, query.round+1), query.round+1)
 	}
 	return reason
 }

@@ -154,7 +154,7 @@ func TestSetRenameReplacesAndEnds(t *testing.T) {
 	require.Equal(t, "+OK", r.line("sentinel", "set", "mm", "rename-command", "info", "x", "rename-command", "config", "FOO2"))
 	require.Equal(t, []conf.Rename{{Old: "info", New: "x"}, {Old: "config", New: "FOO2"}}, m.options.Renames)
 	require.Equal(t, []conf.Rename{{Old: "Config", New: "FOO"}}, st.Masters[0].Renames, "a state handed on never changes")
-	require.Equal(t, "FOO2", m.rename("CONFIG"))
+	require.Equal(t, "FOO2", m.commandName("CONFIG"))
 	st, _ = r.c.Durable()
 	require.Equal(t, "+OK", r.line("sentinel", "set", "mm", "rename-command", "config", "CONFIG"))
 	require.Equal(t, []conf.Rename{{Old: "info", New: "x"}}, m.options.Renames)
@@ -279,7 +279,7 @@ func TestNewAnnouncementIsTold(t *testing.T) {
 // hello is the tag of the hello that is in flight to the first master.
 func (r *rig) hello() Tag {
 	for _, p := range r.c.masters[0].link.cmd.pending.all() {
-		if p.is == sendHello {
+		if p.kind == sendHello {
 			return p.tag
 		}
 	}

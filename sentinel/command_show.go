@@ -48,7 +48,7 @@ func (c *Core) showMaster(in Request) {
 }
 
 // showReplicas handles SENTINEL REPLICAS. It omits the replicas to which clients must not be sent.
-func (c *Core) showReplicas(in Request) { c.showThose(in, printer.replicas) }
+func (c *Core) showReplicas(in Request) { c.showInstances(in, printer.replicas) }
 
 func (t printer) replicas(m *master) {
 	for _, r := range m.listedReplicas(t.at) {
@@ -59,7 +59,7 @@ func (t printer) replicas(m *master) {
 }
 
 // showPeers handles SENTINEL SENTINELS.
-func (c *Core) showPeers(in Request) { c.showThose(in, printer.peers) }
+func (c *Core) showPeers(in Request) { c.showInstances(in, printer.peers) }
 
 func (t printer) peers(m *master) {
 	for _, p := range m.listedPeers(t.at) {
@@ -67,8 +67,8 @@ func (t printer) peers(m *master) {
 	}
 }
 
-// showThose replies with the rows that writeRows produces for the master that the request names.
-func (c *Core) showThose(in Request, writeRows func(printer, *master)) {
+// showInstances replies with the rows that writeRows produces for the master that the request names.
+func (c *Core) showInstances(in Request, writeRows func(printer, *master)) {
 	if m := c.masterOrRefuse(in); m != nil {
 		t := c.printer()
 		writeRows(t, m)
@@ -76,9 +76,9 @@ func (c *Core) showThose(in Request, writeRows func(printer, *master)) {
 	}
 }
 
-// common starts a row with the fields that masters, replicas and peers share. Names and order are those of Redis
+// commonFields starts a row with the fields that masters, replicas and peers share. Names and order are those of Redis
 // Sentinel, because clients parse them.
-func (t printer) common(i *instance) {
+func (t printer) commonFields(i *instance) {
 	l, now, c := i.link, t.at, t.c
 	t.StartRow()
 	t.Str("name", i.name)
@@ -86,14 +86,14 @@ func (t printer) common(i *instance) {
 	t.Int("port", int64(i.addr.Port))
 	t.Str("runid", i.runID)
 	var flags [128]byte
-	t.Bytes("flags", t.flags(flags[:0], i))
+	t.Bytes("flags", t.appendFlags(flags[:0], i))
 	t.Int("link-pending-commands", int64(l.cmd.pending.len()+l.pub.pending.len()))
 	t.Int("link-refcount", int64(len(l.users)))
 	if i.kind == kindMaster && i.of.failover.state != stateNone {
 		t.Str("failover-state", i.of.failover.state.String())
 	}
 	unanswered := time.Duration(0)
-	if l.waits {
+	if l.isPingPending {
 		unanswered = now - l.pendingSince
 	}
 	t.Int("last-ping-sent", ms(unanswered))
@@ -108,8 +108,8 @@ func (t printer) common(i *instance) {
 	t.Int("down-after-milliseconds", ms(i.of.options.DownAfter))
 }
 
-// info writes the fields that come from INFO, which only masters and replicas have.
-func (t printer) info(i *instance) {
+// infoFields writes the fields that come from INFO, which only masters and replicas have.
+func (t printer) infoFields(i *instance) {
 	t.Int("info-refresh", i.infoAge(t.at))
 	t.Str("role-reported", shownRole(i.role))
 	t.Int("role-reported-time", ms(t.at-i.roleSince))
@@ -124,8 +124,8 @@ func (i *instance) infoAge(now time.Duration) int64 {
 }
 
 func (t printer) master(m *master) {
-	t.common(&m.instance)
-	t.info(&m.instance)
+	t.commonFields(&m.instance)
+	t.infoFields(&m.instance)
 	t.Epoch("config-epoch", m.configEpoch)
 	t.Int("num-slaves", int64(len(m.listedReplicas(t.at))))
 	t.Int("num-other-sentinels", int64(len(m.listedPeers(t.at))))
@@ -135,14 +135,14 @@ func (t printer) master(m *master) {
 			t.Option(o, &m.options)
 		}
 	}
-	t.journal(&m.instance)
+	t.journalField(&m.instance)
 	t.failback(m)
 	t.EndRow()
 }
 
 func (t printer) replica(r *replica) {
-	t.common(&r.instance)
-	t.info(&r.instance)
+	t.commonFields(&r.instance)
+	t.infoFields(&r.instance)
 	t.Int("master-link-down-time", ms(r.info.LinkDown))
 	status := "err"
 	if r.info.LinkUp {
@@ -154,23 +154,23 @@ func (t printer) replica(r *replica) {
 	t.Int("slave-priority", int64(r.info.Priority))
 	t.Int("slave-repl-offset", r.info.Offset)
 	t.Str("replica-announced", "1")
-	t.journal(&r.instance)
+	t.journalField(&r.instance)
 	t.EndRow()
 }
 
 func (t printer) peer(p *peer) {
-	t.common(&p.instance)
-	t.Int("last-hello-message", ms(t.at-p.heardAt))
+	t.commonFields(&p.instance)
+	t.Int("last-hello-message", ms(t.at-p.helloReceivedAt))
 	leader, epoch := p.voteAt(t.c, t.at)
 	t.Str("voted-leader", cmp.Or(string(leader), "?"))
 	t.Epoch("voted-leader-epoch", epoch)
 	t.EndRow()
 }
 
-// flags appends the comma-separated flags of i, in Redis Sentinel's order.
+// appendFlags appends the comma-separated flags of i, in Redis Sentinel's order.
 //
 // Rule: K-2.1.
-func (t printer) flags(out []byte, i *instance) []byte {
+func (t printer) appendFlags(out []byte, i *instance) []byte {
 	add := func(set bool, flag string) {
 		if !set {
 			return
@@ -186,7 +186,7 @@ func (t printer) flags(out []byte, i *instance) []byte {
 	add(isMaster && m.odown, "o_down")
 	add(true, i.kind.String())
 	add(i.disconnected(), "disconnected")
-	add(i.peer != nil && i.peer.saysDownAt(t.c, t.at), "master_down")
+	add(i.peer != nil && i.peer.reportsDownAt(t.c, t.at), "master_down")
 	add(isMaster && m.failover.state != stateNone, "failover_in_progress")
 	if r != nil {
 		add(r.promoted, "promoted")
@@ -202,31 +202,31 @@ func (t printer) flags(out []byte, i *instance) []byte {
 	return out
 }
 
-// getMasterAddr handles SENTINEL GET-MASTER-ADDR-BY-NAME when the listener cannot serve it from the View. During a
+// showMasterAddr handles SENTINEL GET-MASTER-ADDR-BY-NAME when the listener cannot serve it from the View. During a
 // failover, it returns the new master as soon as that has been promoted.
 //
 // Rule: K-2.2, R-15.
-func (c *Core) getMasterAddr(in Request) {
+func (c *Core) showMasterAddr(in Request) {
 	m := c.byName[string(in.Args[2])]
 	if m == nil {
 		c.reply(in.ID, resp.Value{Kind: resp.NullArray})
 		return
 	}
-	at := m.current()
+	at := m.announcedAddr()
 	c.reply(in.ID, resp.List(resp.Str(at.Shown(c.announceHostnames)), resp.Str(itoa(at.Port))))
 }
 
-// checkQuorum handles SENTINEL CKQUORUM, which reports whether enough Sentinels are usable to authorize a failover.
+// showQuorum handles SENTINEL CKQUORUM, which reports whether enough Sentinels are usable to authorize a failover.
 //
 // Rule: K-2.6.
-func (c *Core) checkQuorum(in Request) {
+func (c *Core) showQuorum(in Request) {
 	if m := c.masterOrRefuse(in); m != nil {
 		c.reply(in.ID, c.quorumReply(m))
 	}
 }
 
 func (c *Core) quorumReply(m *master) resp.Value {
-	return failovertext.QuorumReply(c.usable(m), m.options.Quorum, m.voters())
+	return failovertext.QuorumReply(c.usableSentinels(m), m.options.Quorum, m.voters())
 }
 
 // showExplanation handles SENTINEL EXPLAIN, which gives the reasons for the state of a master or cluster, as text or
@@ -242,7 +242,7 @@ func (c *Core) showExplanation(in Request) {
 	x, _ := c.Explanation(string(in.Args[2]))
 	switch {
 	case len(in.Args) > 3 && !asJSON:
-		c.refuse(in.ID, "ERR syntax error")
+		c.replyError(in.ID, "ERR syntax error")
 	case rc != nil:
 		c.explainCluster(in.ID, rc, asJSON)
 	case asJSON:
@@ -253,11 +253,11 @@ func (c *Core) showExplanation(in Request) {
 	}
 }
 
-// infoCache handles SENTINEL INFO-CACHE. It replies with the last INFO of each named master and of its replicas, and
+// showInfoCache handles SENTINEL INFO-CACHE. It replies with the last INFO of each named master and of its replicas, and
 // skips unknown and repeated names.
 //
 // Rule: K-2.13, K-10.
-func (c *Core) infoCache(in Request) {
+func (c *Core) showInfoCache(in Request) {
 	var out []resp.Value
 	seen := map[*master]bool{}
 	for _, name := range in.Args[2:] {
@@ -297,7 +297,7 @@ func (c *Core) showMyID(in Request) {
 	c.emitNow(Respond{ID: in.ID, Value: resp.Str(c.myID)})
 }
 
-func (c *Core) pendingScripts(in Request) { c.reply(in.ID, c.scripts.Pending(c.now.Mono)) }
+func (c *Core) showPendingScripts(in Request) { c.reply(in.ID, c.scripts.Pending(c.now.Mono)) }
 
 func (c *Core) showRole(in Request) { c.reply(in.ID, c.roleReply()) }
 
@@ -314,13 +314,13 @@ func (c *Core) roleReply() resp.Value {
 
 // showInfo replies with the sentinel section of INFO. The listener provides the other sections.
 func (c *Core) showInfo(in Request) {
-	c.reply(in.ID, resp.Str(string(c.infoSection(make([]byte, 0, 256+96*len(c.masters)), c.now.Mono))))
+	c.reply(in.ID, resp.Str(string(c.appendInfoSection(make([]byte, 0, 256+96*len(c.masters)), c.now.Mono))))
 }
 
-// infoSection appends the sentinel section of INFO to b.
+// appendInfoSection appends the sentinel section of INFO to b.
 //
 // Rule: K-3, R-8.
-func (c *Core) infoSection(b []byte, now time.Duration) []byte {
+func (c *Core) appendInfoSection(b []byte, now time.Duration) []byte {
 	b = replies.Info{
 		Masters: len(c.masters), IsTilted: c.tilt, TiltedFor: now - c.tiltAt, Tilts: c.tilts, SaveError: c.saveError,
 		RunningScripts: c.scripts.Running(), QueuedScripts: len(c.scripts.Jobs()), SimulatedFailures: int(c.simulate),

@@ -49,7 +49,7 @@ func TestMasterFieldsWhenDownAndFailingOver(t *testing.T) {
 	m := r.c.byName["mm"]
 	m.sdown, m.sdownSince = true, r.now.Mono-3*time.Second
 	m.odown, m.odownSince = true, r.now.Mono-2*time.Second
-	m.failover.state, m.failover.kind = stateSelectSlave, byHand
+	m.failover.state, m.failover.kind = stateSelectSlave, kindManual
 	m.rebooted = true
 	keys, v := pairs(t, r.c.rowOf(m))
 	require.Equal(t, strings.Fields("name ip port runid flags link-pending-commands link-refcount failover-state last-ping-sent last-ok-ping-reply last-ping-reply s-down-time o-down-time down-after-milliseconds"), keys[:14])
@@ -66,7 +66,7 @@ func (c *Core) rowOf(m *master) resp.Value {
 	return l.Maps()[0]
 }
 
-func (c *Core) infoText() string { return string(c.infoSection(nil, c.now.Mono)) }
+func (c *Core) infoText() string { return string(c.appendInfoSection(nil, c.now.Mono)) }
 
 // Rule: K-2.1.
 func TestReplicaFields(t *testing.T) {
@@ -127,12 +127,12 @@ func TestSentinelFields(t *testing.T) {
 	require.Equal(t, "0", v["voted-leader-epoch"])
 
 	p := r.c.byName["m2"].peers[0]
-	p.leader, p.leaderEpoch, p.opinionDown, p.answeredAt = "x", 1<<63+5, true, r.now.Mono
+	p.leader, p.leaderEpoch, p.opinionDown, p.opinionAt = "x", 1<<63+5, true, r.now.Mono
 	_, v = pairs(t, r.ask("sentinel", "sentinels", "m2").Elems[0])
 	require.Equal(t, "sentinel,master_down", v["flags"])
 	require.Equal(t, "x", v["voted-leader"])
 	require.Equal(t, "9223372036854775813", v["voted-leader-epoch"])
-	p.answeredAt -= 5001 * time.Millisecond
+	p.opinionAt -= 5001 * time.Millisecond
 	_, v = pairs(t, r.ask("sentinel", "sentinels", "m2").Elems[0])
 	require.Equal(t, "sentinel", v["flags"], "an old answer counts no more")
 	require.Equal(t, "?", v["voted-leader"])
@@ -165,7 +165,7 @@ func TestGetMasterAddr(t *testing.T) {
 	require.Equal(t, "*-1", r.line("sentinel", "GET-PRIMARY-ADDR-BY-NAME", "x"))
 	m := r.c.byName["mm"]
 	m.failover.state, m.failover.promoted = stateWaitPromotion, m.replicas[0]
-	require.Equal(t, "10.0.0.1", m.current().IP)
+	require.Equal(t, "10.0.0.1", m.announcedAddr().IP)
 	m.failover.state = stateReconfSlaves
 	reply := addrReply(r.c, "mm")
 	require.Equal(t, "*2\r\n$8\r\n10.0.0.2\r\n$4\r\n7000", reply, "the promoted replica from reconf_slaves on")
@@ -175,8 +175,8 @@ func TestGetMasterAddr(t *testing.T) {
 
 // addrReply queries outside a step, so that the failover does not advance.
 func addrReply(c *Core, name string) string {
-	c.getMasterAddr(request(1, "sentinel", "get-master-addr-by-name", name))
-	a := c.out[len(c.out)-1].Action.(Respond)
+	c.showMasterAddr(request(1, "sentinel", "get-master-addr-by-name", name))
+	a := c.effects[len(c.effects)-1].Action.(Respond)
 	return wire(a.Value)
 }
 
@@ -203,8 +203,8 @@ func TestCkQuorum(t *testing.T) {
 			for i, p := range r.c.byName["mm"].peers {
 				p.sdown = i < tc.down
 			}
-			r.c.checkQuorum(request(1, "sentinel", "ckquorum", "mm"))
-			a := r.c.out[len(r.c.out)-1].Action.(Respond)
+			r.c.showQuorum(request(1, "sentinel", "ckquorum", "mm"))
+			a := r.c.effects[len(r.c.effects)-1].Action.(Respond)
 			require.Equal(t, tc.want, wire(a.Value))
 		})
 	}

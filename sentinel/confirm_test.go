@@ -15,15 +15,15 @@ func TestOnlyWhatPeersSayNowConfirms(t *testing.T) {
 	r := newRig(t, around(watched("mm", "10.0.0.1", 6379, 2), 1, 2))
 	m := r.c.masters[0]
 	hello := func() { r.hear(helloOf(0, 0, "10.0.0.1,6379", 0)) }
-	require.False(t, r.c.confirmed(m), "no peer has sent a hello")
+	require.False(t, r.c.isConfirmedByMajority(m), "no peer has sent a hello")
 	hello()
-	require.True(t, r.c.confirmed(m), "two of three")
+	require.True(t, r.c.isConfirmedByMajority(m), "two of three")
 	r.wait(6 * time.Second)
-	require.True(t, r.c.confirmed(m))
+	require.True(t, r.c.isConfirmedByMajority(m))
 	r.wait(time.Millisecond)
-	require.False(t, r.c.confirmed(m), "silent for more than three publish periods")
+	require.False(t, r.c.isConfirmedByMajority(m), "silent for more than three publish periods")
 	hello()
-	require.True(t, r.c.confirmed(m))
+	require.True(t, r.c.isConfirmedByMajority(m))
 	m.peers[0].sdown = true
-	require.False(t, r.c.confirmed(m), "down")
+	require.False(t, r.c.isConfirmedByMajority(m), "down")
 }

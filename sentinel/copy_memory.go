@@ -83,13 +83,13 @@ type process struct {
 	// hasGroupData says that its data does not come from a restart that only maintenance has let pass.
 	hasGroupData bool
 
-	persistenceAt      time.Duration // when its save setting was last queried; 0 = never
-	persistenceDenied  bool          // it has refused that query
-	savesSnapshots     bool          // its save setting is not empty
-	persistenceAskedOn LinkID        // the connection on which the reply is outstanding; 0 = none
+	persistenceAt        time.Duration // when its save setting was last queried; 0 = never
+	persistenceDenied    bool          // it has refused that query
+	savesSnapshots       bool          // its save setting is not empty
+	persistenceQueriedOn LinkID        // the connection on which the reply is outstanding; 0 = none
 
 	fitness    fitness
-	doubt      copyDoubt
+	doubt      copyIntegrity
 	fsyncs     health.Fsyncs
 	cannotSave bool
 
@@ -107,7 +107,7 @@ func (i *instance) startedUnchecked() bool {
 // reportedOnThisConnection reports whether i's INFO came from the process that is
 // connected now. After a reconnect, an earlier reply may describe another process.
 func (i *instance) reportedOnThisConnection() bool {
-	return i.connected() && i.infoAt >= i.link.cmd.triedAt
+	return i.connected() && i.infoAt >= i.link.cmd.dialedAt
 }
 
 // observeProcess updates what is known about i's process from its latest INFO: whether it has restarted, and whether
@@ -126,7 +126,7 @@ func (c *Core) observeProcess(i *instance) {
 		}
 		if i.kind == kindMaster && p.unchecked {
 			for _, r := range m.replicas {
-				c.askAnew(&r.instance)
+				c.requestInfoNow(&r.instance)
 			}
 		}
 	}
@@ -214,7 +214,7 @@ func (c *Core) observeCopy(i *instance) {
 	if in.Loading {
 		return
 	}
-	if i == m.currentInstance() && i.kind == kindMaster && in.Role == replication.Master {
+	if i == m.announcedInstance() && i.kind == kindMaster && in.Role == replication.Master {
 		c.observeMaster(m)
 	}
 	if m.copies.history.Recent(in.ReplID) {
@@ -224,7 +224,7 @@ func (c *Core) observeCopy(i *instance) {
 	c.checkPersistence(i)
 	c.observeGroupData(i)
 	if i.replica != nil {
-		c.observeDoubts(i.replica)
+		c.observeCopyIntegrity(i.replica)
 		c.observeFormerMaster(i.replica)
 	}
 }
@@ -287,7 +287,7 @@ func (c *Core) observeKeys(m *master, i *instance) {
 	}
 	// A file that says "no keys" would let a restarted Sentinel promote an empty server.
 	if hasFirstKeys && m.shard == nil {
-		c.changeAdvisory()
+		c.markChangedAdvisory()
 	}
 }
 
@@ -296,7 +296,7 @@ func (c *Core) observeKeys(m *master, i *instance) {
 func (c *Core) observeReplica(r *replica) {
 	m, synced, wasLinked := r.of, r.record.SyncedID, r.record.LinkedSince(c.now.Mono)
 	r.record.Observe(replication.Observation{
-		Info: &r.info, At: c.now.Mono, Follows: r.followsAddr(m.addr) || r.info.LinkUp && m.serves(r),
+		Info: &r.info, At: c.now.Mono, Follows: r.followsAddr(m.addr) || r.info.LinkUp && m.confirmsReplica(r),
 		Interrupted: min(c.now.Mono, r.interruptedAt),
 		Behind:      r.info.ReplID == m.copies.last.ReplID && bestcopy.OffsetIn(r.info.ReplID, &r.info) < m.copies.last.Offset,
 	})
@@ -311,7 +311,7 @@ func (c *Core) observeReplica(r *replica) {
 	// A master takes a new replication ID when its first replica connects.
 	hasNewID := r.record.SyncedID != synced && r.record.SyncedID != m.info.ReplID
 	if hasNewID && m.infoAt != never && m.role == replication.Master && !m.sdown {
-		c.askAnew(&m.instance)
+		c.requestInfoNow(&m.instance)
 	}
 }
 
@@ -323,9 +323,9 @@ func (c *Core) noteInterruption(r *replica) {
 	}
 	// The master's list shows whether a member has stopped or is only out of this Sentinel's reach (SY-16).
 	if r.interruptedAt == farAway && r.of.synchronous() {
-		c.askAnew(&r.of.instance)
+		c.requestInfoNow(&r.of.instance)
 	}
-	r.interruptedAt = min(r.interruptedAt, c.now.Mono, r.link.wellAt+c.params.PingPeriod)
+	r.interruptedAt = min(r.interruptedAt, c.now.Mono, r.link.lastValidReply+c.params.PingPeriod)
 }
 
 // isGroupReplID reports whether id is a replication ID of m's present data.
@@ -339,22 +339,22 @@ func (m *master) isGroupReplID(id string) bool {
 // Rule: D-8.
 func (c *Core) checkPersistence(i *instance) {
 	m, p := i.of, &i.process
-	replyLost := p.persistenceAskedOn != 0 && p.persistenceAskedOn != i.link.cmd.id
+	replyLost := p.persistenceQueriedOn != 0 && p.persistenceQueriedOn != i.link.cmd.id
 	askedRecently := p.persistenceAt != 0 && c.now.Mono < p.persistenceAt+persistencePeriod
 	switch {
-	case i.isNode() || m.shard != nil:
+	case i.isClusterNode() || m.shard != nil:
 	// Each denial adds to ACL LOG, so a process that has refused is not queried again.
 	case i.showsPersistence() || p.persistenceDenied:
 		c.setVolatile(i, false)
 	case askedRecently && !replyLost:
-	case !i.connected() || i.link.full():
+	case !i.connected() || i.link.isFull():
 	// A failover needs the reply only from a server that has restarted.
 	case (m.sdown || m.failover.state != stateNone) && !p.unchecked:
 	// An unknown master is queried too: it may be a former master that holds the only copy.
-	case i.replica != nil && c.disowns(i.replica):
+	case i.replica != nil && c.isOutsideGroup(i.replica):
 	default:
-		p.persistenceAt, p.persistenceAskedOn = max(c.now.Mono, 1), i.link.cmd.id
-		c.sendNow(&i.link.cmd, pending{is: sendPersistence, inst: i}, []string{m.rename("CONFIG"), "GET", "save"})
+		p.persistenceAt, p.persistenceQueriedOn = max(c.now.Mono, 1), i.link.cmd.id
+		c.sendNow(&i.link.cmd, pending{kind: sendPersistence, inst: i}, []string{m.commandName("CONFIG"), "GET", "save"})
 	}
 }
 
@@ -366,7 +366,7 @@ func (i *instance) showsPersistence() bool { return i.info.Persists || membershi
 // so a failover still waits for its data.
 func (c *Core) persistenceReply(i *instance, v resp.Value) {
 	fields := v.Unfold().Elems
-	i.process.persistenceAskedOn = 0
+	i.process.persistenceQueriedOn = 0
 	c.touch(&i.of.node)
 	i.process.persistenceDenied = len(fields) != 2
 	i.process.savesSnapshots = len(fields) == 2 && fields[1].Str != ""
@@ -411,7 +411,7 @@ func (c *Core) saveHistory(m *master) {
 	}
 	memory.saveAt = 0
 	if c.seq == memory.saveSeq {
-		c.changeAdvisory()
+		c.markChangedAdvisory()
 	}
 }
 

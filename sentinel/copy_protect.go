@@ -27,9 +27,9 @@ type shutdownState struct {
 	reattaching int  // replies that the shutdown waits for (D-15)
 }
 
-// protect detaches the servers through which the best copy could be overwritten. Unless that is urgent, it does so
+// protectBestCopy detaches the servers through which the best copy could be overwritten. Unless that is urgent, it does so
 // only if the master is unfit or the failover has stalled, so an ordinary failover detaches nothing.
-func (c *Core) protect(m *master, d *decision) {
+func (c *Core) protectBestCopy(m *master, d *decision) {
 	stalled := m.odown && (d.Action == bestcopy.Wait || c.now.Mono >= m.odownSince+protectAfter)
 	servers := d.Urgent
 	if d.Unfit || stalled {
@@ -48,35 +48,35 @@ func (c *Core) protect(m *master, d *decision) {
 // detach points i to port 0. purpose completes the log message.
 func (c *Core) detach(i *instance, level event.Level, purpose string) {
 	c.logLine(level, fmt.Sprintf("Detaching %s from replication until the failover is decided, so that %s", i.describe(c), purpose))
-	c.sendNow(&i.link.cmd, pending{is: sendRest, inst: i}, replication.Detach(i.of.rename))
+	c.sendNow(&i.link.cmd, pending{kind: sendFollowUp, inst: i}, replication.Detach(i.of.commandName))
 	i.detachedAt = max(c.now.Mono, 1)
-	c.askAfterCommand(i)
+	c.requestInfoAfterCommand(i)
 }
 
 // mayBePromoting reports whether this Sentinel, or a leader that has its vote, may be promoting a server.
 func (c *Core) mayBePromoting(m *master) bool {
 	f := &m.failover
-	return f.state > stateSelectSlave || f.sentOne || f.kind.isManual() || m.reinstated || c.awaitsLeader(m)
+	return f.state > stateSelectSlave || f.promotionWasSent || f.kind.isManual() || m.reinstated || c.awaitsLeader(m)
 }
 
 // awaitsLeader reports whether another Sentinel has this one's vote and is still acting on it.
 func (c *Core) awaitsLeader(m *master) bool {
 	b := &m.ballot
-	return b.Unfinished(m.configEpoch) && b.Vote != c.self() && c.now.Mono < b.LockEnd(c.standing(m))
+	return b.Unfinished(m.configEpoch) && b.Vote != c.self() && c.now.Mono < b.LockEnd(c.voteStanding(m))
 }
 
 // mayDetach reports whether detaching i cannot undo a promotion that this Sentinel has missed. A
 // promotion closes the server's client connections, so none has happened since the INFO that was
 // received on the connection which carries the command.
 func (c *Core) mayDetach(i *instance) bool {
-	repeated := i.detachedAt != 0 && (i.infoSentAt < i.detachedAt || c.now.Mono < i.detachedAt+demoteAgain)
+	repeated := i.detachedAt != 0 && (i.infoSentAt < i.detachedAt || c.now.Mono < i.detachedAt+repointInterval)
 	if i.info.Detached() || repeated {
 		return false // it is detached, or the previous command may still take effect
 	}
-	if !i.reportedOnThisConnection() || i.link.full() || i.isNode() {
+	if !i.reportedOnThisConnection() || i.link.isFull() || i.isClusterNode() {
 		return false
 	}
-	if i.replica != nil && (i.replica.unconfirmedPromotion || c.leavesAlone(i.replica)) {
+	if i.replica != nil && (i.replica.unconfirmedPromotion || c.mustNotReconfigure(i.replica)) {
 		return false
 	}
 	if i.role != replication.Master {
@@ -102,12 +102,12 @@ func (c *Core) reattachesNow(m *master, r *replica) bool {
 	return r.info.Detached() && (r.joinedAt != never || c.now.Mono > m.switched.at+m.failoverTimeout)
 }
 
-// stop points detached replicas back to their master's address, because no Sentinel may be left
+// reattachForShutdown points detached replicas back to their master's address, because no Sentinel may be left
 // to do so. Peers that still wait detach them again. Where the master is known to have less data,
 // reattaching them would erase the best copy.
 //
 // Rule: D-15.
-func (c *Core) stop() {
+func (c *Core) reattachForShutdown() {
 	c.stopping = true
 	for _, m := range c.masters {
 		if m.copies.unfit || c.mayBePromoting(m) {
@@ -140,16 +140,16 @@ func (c *Core) reattach(r *replica, reply sendKind, occasion string) bool {
 		return false
 	case !r.reportedOnThisConnection(), r.promoted, r.unconfirmedPromotion:
 		return false // it may have been promoted since that INFO
-	case r.link.full():
+	case r.link.isFull():
 		return false
 	}
 	c.logLine(event.LevelNotice, "Reattaching "+r.describe(c)+" before "+occasion)
-	slaveof := replication.Alone(c.commands(&r.instance, &order{to: r.of.current()}))[0]
+	slaveof := replication.Alone(c.roleChangeCommands(&r.instance, &order{to: r.of.announcedAddr()}))[0]
 	send := c.sendNow
 	if c.promotionUnpublished(r.of) {
 		send = c.sendGated // the address must not be revealed before it is saved
 	}
-	send(&r.link.cmd, pending{is: reply, inst: &r.instance}, slaveof)
+	send(&r.link.cmd, pending{kind: reply, inst: &r.instance}, slaveof)
 	return true
 }
 

@@ -22,7 +22,7 @@ func TestDetachNeedsInfoFromTheOpenConnection(t *testing.T) {
 	require.False(t, c.mayDetach(i), "not connected")
 	markResponding(c, i)
 	require.True(t, c.mayDetach(i))
-	i.link.cmd.triedAt = i.infoAt + time.Millisecond
+	i.link.cmd.dialedAt = i.infoAt + time.Millisecond
 	require.False(t, c.mayDetach(i), "reconnected")
 }
 

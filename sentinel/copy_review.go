@@ -31,7 +31,7 @@ func (c *Core) reviewCopies(m *master) {
 		memory.reviewAt = 0
 		return // the decision is being carried out
 	}
-	if !m.inDoubt() {
+	if !m.needsCopyReview() {
 		memory.review = review{}
 		return
 	}
@@ -53,15 +53,15 @@ func (c *Core) reviewCopies(m *master) {
 	// SDOWN lowers the age at which INFO is too old, which can reverse the decision until the
 	// replicas have replied. Undoing it at the same instant could loop forever.
 	downFor := c.now.Mono - m.sdownSince
-	justMarked := memory.unfit && m.sdown && (downFor == 0 || downFor < selectAny && c.awaitsInfo(m, d))
+	justMarked := memory.unfit && m.sdown && (downFor == 0 || downFor < replyWait && c.awaitsInfo(m, d))
 	if memory.unfit != d.Unfit && !awaitsInfo && !justMarked {
 		memory.unfit = d.Unfit
-		c.judgeDown(&m.instance)
+		c.updateSDown(&m.instance)
 		c.touch(&m.instance)
 	}
 	c.logWait(m, d)
-	c.protect(m, d)
-	memory.reviewAt = c.nextOf(d.Deadline, m.odownSince+protectAfter)
+	c.protectBestCopy(m, d)
+	memory.reviewAt = c.earliestFuture(d.Deadline, m.odownSince+protectAfter)
 }
 
 // recordLoss logs what a restarted master lacks, and then tracks whether the peers agree on the loss.
@@ -89,7 +89,7 @@ func (c *Core) recordLoss(m *master, d *decision) {
 func (m *master) canElect() bool {
 	connected := 1
 	for _, p := range m.peers {
-		if p.connected() && !p.sdown && !p.mute() {
+		if p.connected() && !p.sdown && !p.isDisplaced() {
 			connected++
 		}
 	}
@@ -109,9 +109,9 @@ func (c *Core) lossFinding(m *master) string {
 	return memory.lossText
 }
 
-// inDoubt reports whether reviewCopies can have anything to do. It saves building the decision table for a healthy
+// needsCopyReview reports whether reviewCopies can have anything to do. It saves building the decision table for a healthy
 // group.
-func (m *master) inDoubt() bool {
+func (m *master) needsCopyReview() bool {
 	serves := m.connected() && !m.sdown && m.role != replication.Replica && !m.info.Loading
 	return !serves || m.copies.history.Pending > 0 || slices.ContainsFunc(m.replicas, func(r *replica) bool {
 		// A server that has become a master keeps the link status that it last reported as a replica.
@@ -192,7 +192,7 @@ func (m *master) unfitCause() string {
 //
 // Rule: G-44.
 func (c *Core) awaitsRestartCheck(m *master) bool {
-	if !m.copies.history.Known() || c.lossPolicy(m) == bestcopy.ReportOnly || m.currentInstance() != &m.instance {
+	if !m.copies.history.Known() || c.lossPolicy(m) == bestcopy.ReportOnly || m.announcedInstance() != &m.instance {
 		return false
 	}
 	// Only INFO on the current connection shows which process is running.
@@ -207,10 +207,10 @@ func (c *Core) awaitsRestartCheck(m *master) bool {
 func (c *Core) masterQueryReply(p *peer, v resp.Value) {
 	fields := reply.FieldsOf(v.Unfold())
 	sinceReply, sinceValidReply := fields.Number("last-ping-reply"), fields.Number("last-ok-ping-reply")
-	_, hasOtherMaster := c.knowsMasterAs(p)
+	_, hasOtherMaster := c.masterAddrForPeer(p)
 	// A reply that is newer than the last valid one was an error.
 	repliedWithError := sinceReply >= 0 && sinceReply < min(sinceValidReply, ms(c.now.Mono))
-	if hasOtherMaster || p.mute() || !fields.Has("s_down") || !repliedWithError {
+	if hasOtherMaster || p.isDisplaced() || !fields.Has("s_down") || !repliedWithError {
 		return
 	}
 	memory := &p.of.copies

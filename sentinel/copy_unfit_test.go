@@ -19,7 +19,7 @@ func TestUnfitMasterIsNotClearedAtTheSameInstant(t *testing.T) {
 	markResponding(c, &m.instance)
 	m.role = replication.Master
 	m.copies.unfit = true
-	c.judgeDown(&m.instance)
+	c.updateSDown(&m.instance)
 	require.True(t, m.sdown)
 
 	c.reviewCopies(m)

@@ -18,9 +18,9 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// tickEvery is the longest time between two Ticks. Even an idle core needs them, because a late tick is how it detects
+// tickPeriod is the longest time between two Ticks. Even an idle core needs them, because a late tick is how it detects
 // a stall and enters TILT.
-const tickEvery = 100 * time.Millisecond
+const tickPeriod = 100 * time.Millisecond
 
 // Core is one Sentinel. It uses no goroutines, clocks, sockets, files or globals, and is not safe for concurrent use.
 // The same boot state, seed and inputs produce the same effects, byte for byte.
@@ -31,18 +31,18 @@ type Core struct {
 	myID  string
 	idSeq Seq // the change that saves myID, if this process generated it
 	epochState
-	general  conf.State // the boot state without its masters and clusters, for the global settings
-	logLevel string
+	globalConf conf.State // the boot state without its masters and clusters, for the global settings
+	logLevel   string
 
 	denyScripts       bool
 	resolveHostnames  bool
 	announceHostnames bool
 	announceIP        string
 	announcePort      int
-	movedAt           time.Duration          // when the announced address last changed; never if it has not
-	ownIPs            map[string]bool        // local IPs of recent connections
+	announceChangedAt time.Duration          // when the announced address last changed; never if it has not
+	localIPs          map[string]bool        // local IPs of recent connections
 	clone             problems.RunIDConflict // detects another Sentinel with this run ID
-	stamps            hello.Stamps           // timestamps of signed hellos, which prevent replays
+	helloStamps       hello.Stamps           // timestamps of signed hellos, which prevent replays
 	peerUser          string
 	peerPass          conf.Secret
 	params            periods.Periods // set by SENTINEL DEBUG
@@ -52,12 +52,12 @@ type Core struct {
 	byAddr  names.Index[*master]
 	names   names.Cache[nameUsers]
 	linkTable
-	guides map[LinkID]*guide // the servers that demoted masters replicate from, while they are queried
+	serverQueries map[LinkID]*serverProbe // the servers that demoted masters replicate from, while they are queried
 
 	shutdownState
 
-	clusters []*redisCluster
-	calls    map[LinkID]*redisCluster // connections to cluster seeds
+	clusters  []*redisCluster
+	seedConns map[LinkID]*redisCluster // connections to cluster seeds
 
 	scheduler
 	phases uint64 // how many offsets takePhase has returned
@@ -80,17 +80,17 @@ type Core struct {
 	leases     map[string]*leases // by master name, so that they outlive RESET and REMOVE (P-27)
 	bootLeases time.Duration      // when the previous process's leases expire; never if it granted none (P-25)
 
-	scripts      scriptNode
-	monitors     []*pendingMonitor
-	preparations []*preparation
-	pendingSets  []*pendingSet
-	simulate     simulation
-	dying        bool // a simulated failure was reached: nothing follows its Exit
-	badHello     badHellos
-	counts       status.Counts // the counters that no other field holds; see Vitals
+	scripts       scriptNode
+	monitors      []*pendingMonitor
+	preparations  []*preparation
+	pendingSets   []*pendingSet
+	simulate      simulation
+	isExiting     bool // a simulated failure was reached: nothing follows its Exit
+	droppedHellos badHellos
+	counts        status.Counts // the counters that no other field holds; see Vitals
 
-	out   []Effect        // the effects of this step; out[0] is reserved for Persist
-	table resptable.Table // reused buffer for replies that list instances
+	effects []Effect        // the effects of this step; out[0] is reserved for Persist
+	table   resptable.Table // reused buffer for replies that list instances
 }
 
 // New creates a Core from the state in sentinel.conf. It returns an error if boot is invalid, although conf has already
@@ -98,7 +98,7 @@ type Core struct {
 func New(now Stamp, boot conf.State, seed uint64) (*Core, error) {
 	c := &Core{
 		now: now, rng: rng.New(seed),
-		myID: boot.MyID, general: boot, logLevel: boot.LogLevel,
+		myID: boot.MyID, globalConf: boot, logLevel: boot.LogLevel,
 		denyScripts:       boot.DenyScriptsReconfig,
 		resolveHostnames:  boot.ResolveHostnames,
 		announceHostnames: boot.AnnounceHostnames,
@@ -110,19 +110,19 @@ func New(now Stamp, boot conf.State, seed uint64) (*Core, error) {
 		epochState:        epochState{epoch: quorum.Epoch(boot.CurrentEpoch)},
 		votingSuspended:   disk.VotingSuspension{Until: never},
 		byName:            map[string]*master{},
-		guides:            map[LinkID]*guide{},
-		calls:             map[LinkID]*redisCluster{},
+		serverQueries:     map[LinkID]*serverProbe{},
+		seedConns:         map[LinkID]*redisCluster{},
 		leases:            map[string]*leases{},
 		bootLeases:        never,
-		tiltState:         tiltState{lastTick: now.Mono, lateTick: never},
-		movedAt:           never,
-		ownIPs:            map[string]bool{},
+		tiltState:         tiltState{lastTick: now.Mono, pingClocksResetAt: never},
+		announceChangedAt: never,
+		localIPs:          map[string]bool{},
 		disk:              disk.Tracker{BeganAt: never},
 		linkTable:         newLinkTable(),
 	}
-	c.general.Masters, c.general.Clusters = nil, nil
+	c.globalConf.Masters, c.globalConf.Clusters = nil, nil
 	if boot.Leases {
-		c.bootLeases = now.Mono + leaseBoot
+		c.bootLeases = now.Mono + leaseRestartWait
 	}
 	c.byAddr.Init()
 	c.names.Init()
@@ -132,13 +132,13 @@ func New(now Stamp, boot conf.State, seed uint64) (*Core, error) {
 		c.epoch = max(c.epoch, quorum.Epoch(m.ConfigEpoch))
 	}
 	for _, m := range boot.Masters {
-		if err := c.load(m, nil); err != nil {
+		if err := c.loadMaster(m, nil); err != nil {
 			return nil, err
 		}
 	}
 	if boot.Leases { // the file does not record which masters had leases, so assume all
 		for _, m := range c.masters {
-			m.proxiedUntil = now.Mono + leaseMemory
+			m.proxiedUntil = now.Mono + proxyMemory
 		}
 	}
 	for _, f := range boot.Clusters {
@@ -156,7 +156,7 @@ func New(now Stamp, boot conf.State, seed uint64) (*Core, error) {
 func (c *Core) Start() []Effect {
 	if c.myID == "" {
 		c.myID = c.randomID()
-		c.change()
+		c.markChanged()
 		c.idSeq = c.seq
 	}
 	c.logLine(event.LevelNotice, "Sentinel ID is "+c.myID)
@@ -164,7 +164,7 @@ func (c *Core) Start() []Effect {
 		c.publishView(m)
 		c.announceMonitor(m)
 	}
-	return c.finish()
+	return c.finishStep()
 }
 
 // Step applies one input and returns the effects in order. The next Step reuses the slice, but never modifies the
@@ -182,42 +182,42 @@ func (c *Core) Step(now Stamp, in Input) []Effect {
 	switch in := in.(type) {
 	case Tick:
 		c.noteTick()
-		c.endClone()
+		c.expireCloneWarning()
 	case LinkUp:
 		c.linkUp(in)
 	case LinkDown:
 		c.linkDown(in)
 	case Answer:
-		c.answer(&in)
+		c.handleAnswer(&in)
 	case Hello:
 		c.helloFromLink(in)
 	case Request:
-		c.request(in)
+		c.handleRequest(in)
 	case Resolved:
-		c.resolved(in)
+		c.handleResolved(in)
 	case Persisted:
-		c.persisted(in)
+		c.handlePersisted(in)
 	case ScriptUp:
 		c.scriptUp(in)
 	case ScriptDone:
 		c.scriptDone(in)
 	case Slept:
-		c.slept(in.For)
+		c.handleSuspension(in.For)
 	case Stopping:
-		c.stop()
+		c.reattachForShutdown()
 	case Access:
 		c.access, c.accessKnown = in, true
 	case Certificate:
 		c.certificate = diagnose.Certificate(in)
 		c.shareChangedStatus()
 	case StateUnwritable:
-		c.changeAdvisory()
+		c.markChangedAdvisory()
 	case ProxyService:
 		c.noteProxyService(in)
 	case ProxyRejected:
 		c.noteProxyRejected(in)
 	case Acks:
-		c.acksChecked(in)
+		c.handleAcks(in)
 	case SecretReloaded:
 		c.secretReloaded(in)
 	}
@@ -227,59 +227,59 @@ func (c *Core) Step(now Stamp, in Input) []Effect {
 	if invariant.Enabled {
 		c.Check()
 	}
-	return c.finish()
+	return c.finishStep()
 }
 
 // NextDeadline returns the Mono time by which Tick is due, at most 100 ms after the last Tick. It takes constant time.
 func (c *Core) NextDeadline() time.Duration {
-	return min(c.lastTick+tickEvery, c.deadlines.Next(), c.diskDue())
+	return min(c.lastTick+tickPeriod, c.deadlines.Next(), c.diskDue())
 }
 
 // Connections returns how many connections all instances and peers need, open or not. It takes constant time.
-func (c *Core) Connections() int { return c.linked }
+func (c *Core) Connections() int { return c.neededConns }
 
 // emit appends an effect that waits until all required changes so far are on disk, so that it cannot reveal state that
 // a crash would undo.
 //
 // Rule: S2.8, E-40.
 func (c *Core) emit(a Action) {
-	if c.dying {
+	if c.isExiting {
 		return
 	}
 	after := Seq(0)
 	if c.requiredSeq > c.durableSeq {
 		after = c.requiredSeq
 	}
-	c.put(Effect{After: after, Action: a})
+	c.appendEffect(Effect{After: after, Action: a})
 }
 
 // emitNow appends an effect that does not wait for the disk. It must reveal nothing that has to be durable first.
 // Examples are dials, PING, INFO, SUBSCRIBE and queries to peers.
 func (c *Core) emitNow(a Action) {
-	if !c.dying {
-		c.put(Effect{Action: a})
+	if !c.isExiting {
+		c.appendEffect(Effect{Action: a})
 	}
 }
 
-// put appends an effect. It reserves the first slot, so that finish can prepend Persist without copying.
-func (c *Core) put(e Effect) {
-	if len(c.out) == 0 {
-		c.out = append(c.out, Effect{})
+// appendEffect appends an effect. It reserves the first slot, so that finish can prepend Persist without copying.
+func (c *Core) appendEffect(e Effect) {
+	if len(c.effects) == 0 {
+		c.effects = append(c.effects, Effect{})
 	}
-	c.out = append(c.out, e)
+	c.effects = append(c.effects, e)
 }
 
-// outKept is the most effects after which the buffer is still reused, so that one large step does not pin memory.
-const outKept = 1024
+// maxReusedEffects is the most effects after which the buffer is still reused, so that one large step does not pin memory.
+const maxReusedEffects = 1024
 
-// finish ends a step and returns its effects. Persist comes first, so that the write starts as early as possible.
-func (c *Core) finish() []Effect {
-	if c.dirty && len(c.out) == 0 {
-		c.out = append(c.out, Effect{})
+// finishStep ends a step and returns its effects. Persist comes first, so that the write starts as early as possible.
+func (c *Core) finishStep() []Effect {
+	if c.dirty && len(c.effects) == 0 {
+		c.effects = append(c.effects, Effect{})
 	}
-	out := c.out
-	if c.out = out[:0]; len(out) > outKept {
-		c.out = nil
+	out := c.effects
+	if c.effects = out[:0]; len(out) > maxReusedEffects {
+		c.effects = nil
 	}
 	if c.dirty {
 		out[0] = c.takePersist()

@@ -15,18 +15,18 @@ const (
 	farAway = quorum.DistantFuture
 )
 
-// longest caps configured durations at 417 days, which in practice means "never". The cap keeps their sums and
+// maxDuration caps configured durations at 417 days, which in practice means "never". The cap keeps their sums and
 // multiples, of which ten times down-after is the largest, below farAway.
 //
 // Rule: C-55, B-311, B-711.
-const longest time.Duration = 1 << 55
+const maxDuration time.Duration = 1 << 55
 
-// span caps a configured duration, so that arithmetic on it cannot overflow.
-func span(set time.Duration) time.Duration { return min(set, longest) }
+// capDuration caps a configured duration, so that arithmetic on it cannot overflow.
+func capDuration(set time.Duration) time.Duration { return min(set, maxDuration) }
 
-// nextOf returns the earliest of ts that is in the future, or farAway. A time that has passed without effect belongs to
+// earliestFuture returns the earliest of ts that is in the future, or farAway. A time that has passed without effect belongs to
 // work that waits for something else, and returning it would cause a busy loop.
-func (c *Core) nextOf(ts ...time.Duration) time.Duration {
+func (c *Core) earliestFuture(ts ...time.Duration) time.Duration {
 	next := farAway
 	for _, t := range ts {
 		if t > c.now.Mono {
@@ -44,39 +44,39 @@ type node interface {
 	// due returns when act is next needed, unless the node is touched earlier.
 	due(c *Core) time.Duration
 	// entry returns the node's scheduling state.
-	entry() *place
+	entry() *scheduleEntry
 }
 
-// place is the scheduling state that every node embeds.
-type place struct {
-	position deadlines.Position // in the deadline heap
-	queued   bool               // in scheduler.work, and has not acted yet
-	gone     bool               // dropped: never acts again
+// scheduleEntry is the scheduling state that every node embeds.
+type scheduleEntry struct {
+	position  deadlines.Position // in the deadline heap
+	queued    bool               // in scheduler.work, and has not acted yet
+	isDropped bool               // dropped: never acts again
 }
 
-func (p *place) entry() *place { return p }
+func (p *scheduleEntry) entry() *scheduleEntry { return p }
 
 // scheduler decides which nodes act in a step.
 type scheduler struct {
-	deadlines deadlines.Heap[node]
-	work      []node // the nodes that act in this step, in order
-	stale     node   // a node that was still due after acting, which Check reports; normally nil
-	acting    bool   // runDueNodes is running
-	visits    uint64 // counts the calls of act, for scaling tests
+	deadlines   deadlines.Heap[node]
+	work        []node // the nodes that act in this step, in order
+	overdueNode node   // a node that was still due after acting, which Check reports; normally nil
+	acting      bool   // runDueNodes is running
+	visits      uint64 // counts the calls of act, for scaling tests
 }
 
 // touch makes n act at the end of this step, which also recomputes its deadline.
 func (c *Core) touch(n node) {
 	p := n.entry()
-	if !p.queued && !p.gone {
+	if !p.queued && !p.isDropped {
 		p.queued = true
 		c.work = append(c.work, n)
 	}
 }
 
-// staleWait delays a node that is still due just after acting. That is a bug, which Check reports in tests. In
+// overdueDelay delays a node that is still due just after acting. That is a bug, which Check reports in tests. In
 // production the delay keeps it from occupying a whole CPU.
-const staleWait = time.Millisecond
+const overdueDelay = time.Millisecond
 
 // runDueNodes runs every node that was touched or is due, until none is left, and schedules their next deadlines.
 func (c *Core) runDueNodes() {
@@ -92,18 +92,18 @@ func (c *Core) runDueNodes() {
 		n := c.work[i]
 		// Clear the flag first, so that a touch during act queues the node again.
 		n.entry().queued = false
-		if n.entry().gone {
+		if n.entry().isDropped {
 			continue
 		}
 		c.visits++
 		n.act(c)
-		if !n.entry().gone {
+		if !n.entry().isDropped {
 			due := n.due(c)
 			if due <= c.now.Mono {
-				due = c.now.Mono + staleWait
+				due = c.now.Mono + overdueDelay
 				// A queued node acts again in this step, which may still advance its deadline.
 				if !n.entry().queued {
-					c.stale = n
+					c.overdueNode = n
 				}
 			}
 			c.deadlines.Set(n, &n.entry().position, due)
@@ -117,8 +117,8 @@ func (c *Core) runDueNodes() {
 	}
 }
 
-// drop removes a node from the scheduler permanently.
-func (c *Core) drop(n node) {
-	n.entry().gone = true
+// unschedule removes a node from the scheduler permanently.
+func (c *Core) unschedule(n node) {
+	n.entry().isDropped = true
 	c.deadlines.Remove(&n.entry().position)
 }

@@ -26,13 +26,13 @@ func (c *Core) applyDeclared(m *master) {
 		// Until both are resolved, the name could be another spelling of the master.
 		isMaster := addr.Same(m.addr) || c.names.AwaitsFirstLookup(e.Host) || m.addr.IP == ""
 		if usable && !isMaster && !m.isForgotten(addr) {
-			c.learnReplica(m, replication.Reported{Host: e.Host, Port: e.Port})
+			c.addListedReplica(m, replication.Reported{Host: e.Host, Port: e.Port})
 		}
 	}
 	for _, e := range m.options.Peers.Endpoints() {
 		c.resolveDeclared(m, e)
 	}
-	isSettled := c.looksSane(m) && m.reportedOnThisConnection() && c.confirmed(m)
+	isSettled := c.isHealthyMaster(m) && m.reportedOnThisConnection() && c.isConfirmedByMajority(m)
 	if isSettled {
 		c.removeUndeclaredServer(m)
 	}
@@ -41,9 +41,9 @@ func (c *Core) applyDeclared(m *master) {
 
 // resolveDeclared starts the lookup of a declared name, and logs one that cannot be used.
 func (c *Core) resolveDeclared(m *master, e conf.Endpoint) (replication.Addr, bool) {
-	addr, usable := c.address(e.Host, e.Port)
+	addr, usable := c.addressOrLookup(e.Host, e.Port)
 	if !usable {
-		c.complain(m.link, problems.Declared, e.Host, "declares the host name %s, which has no effect without resolve-hostnames yes", e.Host)
+		c.reportProblem(m.link, problems.Declared, e.Host, "declares the host name %s, which has no effect without resolve-hostnames yes", e.Host)
 	}
 	return addr, usable
 }
@@ -52,7 +52,7 @@ func (c *Core) resolveDeclared(m *master, e conf.Endpoint) (replication.Addr, bo
 // unresolved might refer to addr, so it counts as a match.
 func (c *Core) isUndeclared(list conf.AddressList, addr replication.Addr) bool {
 	return list != "" && !slices.ContainsFunc(list.Endpoints(), func(e conf.Endpoint) bool {
-		declared, usable := c.addressAsKnown(e.Host, e.Port)
+		declared, usable := c.cachedAddress(e.Host, e.Port)
 		mayResolveToIt := declared.IP == "" && isLiteral(addr.Host)
 		return !usable || mayResolveToIt || declared.Same(addr)
 	})
@@ -63,7 +63,7 @@ func (c *Core) isUndeclared(list conf.AddressList, addr replication.Addr) bool {
 func (c *Core) removeUndeclaredServer(m *master) {
 	for _, r := range m.replicas {
 		// While the master is healthy and was seen after the replica failed, the replica has no data of its own.
-		hasLeft := r.sdown && m.infoAt > r.sdownSince && m.listed(r) == nil && !m.sync.isMember(r.addr)
+		hasLeft := r.sdown && m.infoAt > r.sdownSince && m.infoEntryOf(r) == nil && !m.sync.isMember(r.addr)
 		var reason string
 		switch {
 		case hasLeft && c.isUndeclared(m.options.Servers, r.addr):
@@ -93,7 +93,7 @@ func (c *Core) removeUndeclaredPeer(m *master, isSettled bool) {
 		switch {
 		case hasCount && c.isReplacedPeer(p):
 			reason = "the expected number of other Sentinels is healthy"
-		case !hasCount && isSettled && p.sdown && c.isUndeclared(m.options.Peers, p.addr) && c.refuseForget(p, false) == nil:
+		case !hasCount && isSettled && p.sdown && c.isUndeclared(m.options.Peers, p.addr) && c.whyKeepPeer(p, false) == nil:
 			reason = "not in the declared list of Sentinels"
 		default:
 			continue
@@ -113,7 +113,7 @@ func (m *master) recognition() status.Recognition {
 	}
 	for _, p := range m.peers {
 		switch {
-		case !p.counts():
+		case !p.countsAsVoter():
 		case p.hasConnected:
 			r.Confirmed++
 		case p.proven():

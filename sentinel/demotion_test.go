@@ -17,7 +17,7 @@ func TestStartingSentinelLeavesAPossibleNewMasterAlone(t *testing.T) {
 	}{
 		"all peers show that no election is open": {func(*Core, *master) {}, true},
 		"an election is open":                     {func(c *Core, _ *master) { c.epoch++ }, false},
-		"one peer has sent no hello since":        {func(_ *Core, m *master) { m.peers[0].heardAt -= time.Second }, false},
+		"one peer has sent no hello since":        {func(_ *Core, m *master) { m.peers[0].helloReceivedAt -= time.Second }, false},
 		"one peer is down":                        {func(_ *Core, m *master) { m.peers[0].sdown = true }, true},
 		"both peers are down":                     {func(_ *Core, m *master) { m.peers[0].sdown, m.peers[1].sdown = true, true }, false},
 		"the wait is over":                        {func(c *Core, _ *master) { c.now.Mono += 8 * time.Second }, true},
@@ -35,10 +35,10 @@ func TestStartingSentinelLeavesAPossibleNewMasterAlone(t *testing.T) {
 		c.now.Mono += time.Second
 		for _, p := range m.peers {
 			markResponding(c, &p.instance)
-			p.said.addr, p.heardAt = m.addr, c.now.Mono
+			p.announcedConfig.addr, p.helloReceivedAt = m.addr, c.now.Mono
 		}
 		tc.change(c, m)
 		require.Equal(t, tc.demotes, c.mayDetach(&r.instance), "detach: %s", name)
-		require.Equal(t, tc.demotes, c.convertTime(m, r) <= c.now.Mono, "demote: %s", name)
+		require.Equal(t, tc.demotes, c.demotionTime(m, r) <= c.now.Mono, "demote: %s", name)
 	}
 }

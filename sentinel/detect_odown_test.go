@@ -17,7 +17,7 @@ import (
 func quorumOf3(t *testing.T) *wires {
 	t.Helper()
 	w := newWires(t, down(around(watched("mm", "10.0.0.1", 6379, 2), 1, 2), time.Second))
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	for _, port := range []int{6379, 7000} {
 		w.up(port, false)
 		w.up(port, true)
@@ -75,17 +75,17 @@ func TestOpinionQueriesBackOff(t *testing.T) {
 	w := quorumOf3(t)
 	w.loseMaster()
 	p := w.c.masters[0].peers[0]
-	require.Equal(t, 1, p.asks)
+	require.Equal(t, 1, p.queriesInFlight)
 	w.pass(90 * time.Millisecond)
-	require.Equal(t, 1, p.asks, "one is on its way")
+	require.Equal(t, 1, p.queriesInFlight, "one is on its way")
 	for _, gap := range []time.Duration{100, 200, 400, 800, 1000, 1000} {
-		sent := p.askedAt
+		sent := p.queriedAt
 		w.pong(26379)
 		w.reply(26379, "SENTINEL", answer(0, "*", 0))
-		for p.askedAt == sent {
+		for p.queriedAt == sent {
 			w.pass(time.Millisecond)
 		}
-		require.InDelta(t, float64(gap*time.Millisecond), float64(p.askedAt-sent), float64(2*time.Millisecond))
+		require.InDelta(t, float64(gap*time.Millisecond), float64(p.queriedAt-sent), float64(2*time.Millisecond))
 	}
 }
 
@@ -101,15 +101,15 @@ func TestOnlyValidOpinionsCount(t *testing.T) {
 	} {
 		w.pong(26379)
 		w.reply(26379, "SENTINEL", v)
-		require.False(t, p.saysDown(w.c), "%v", v)
+		require.False(t, p.reportsDown(w.c), "%v", v)
 		require.Empty(t, p.leader)
-		for p.asks == 0 {
+		for p.queriesInFlight == 0 {
 			w.pong(26379)
 			w.pass(20 * time.Millisecond)
 		}
 	}
 	w.reply(26379, "SENTINEL", answer(1, "*", 0))
-	require.True(t, p.saysDown(w.c))
+	require.True(t, p.reportsDown(w.c))
 }
 
 // An opinion expires after five query periods. -odown aborts nothing.
@@ -138,12 +138,12 @@ func TestPeerQueryPromptsAQueryInReturn(t *testing.T) {
 	w.loseMaster()
 	p := w.c.masters[0].peers[0]
 	w.reply(26379, "SENTINEL", answer(0, "*", 0))
-	require.Zero(t, p.asks)
+	require.Zero(t, p.queriesInFlight)
 	in := request(99, "SENTINEL", "is-master-down-by-addr", "10.0.0.1", "6379", "0", "*")
 	in.Client = "sentinel-" + p.runID[:8] + "-cmd"
 	require.Equal(t, 1, asks(w.take(w.step(in))))
 	in.ID++
-	in.Client = "somebody"
+	in.Client = "client"
 	require.Zero(t, asks(w.take(w.step(in))), "an unknown client is not queried in return")
 }
 
@@ -200,16 +200,16 @@ func TestAnOpinionIsOfTheAddressAskedAbout(t *testing.T) {
 	was := m.addr
 	w.c.receiveHello(fmt.Appendf(nil, "10.0.0.4,26380,%s,1,mm,%s,7000,1", other.runID, m.replicas[0].addr.IP), nil, false)
 	require.NotEqual(t, was, m.addr)
-	require.Equal(t, p.askedAt, never)
+	require.Equal(t, p.queriedAt, never)
 	require.Equal(t, w.c.now.Mono, m.switched.at)
 	w.reply(26379, "SENTINEL", answer(1, "*", 0))
-	require.False(t, p.saysDown(w.c), "it spoke of the old address")
+	require.False(t, p.reportsDown(w.c), "it spoke of the old address")
 
 	w.c.receiveHello(fmt.Appendf(nil, "10.0.0.3,26379,%s,1,mm,%s,7000,1", p.runID, m.addr.IP), nil, false)
-	w.c.ask(m, p)
-	require.Equal(t, 1, asks(w.take(w.c.finish())))
+	w.c.queryPeer(m, p)
+	require.Equal(t, 1, asks(w.take(w.c.finishStep())))
 	w.reply(26379, "SENTINEL", answer(1, "*", 0))
-	require.True(t, p.saysDown(w.c))
+	require.True(t, p.reportsDown(w.c))
 }
 
 // A leader promotes only while its own vote is for itself, and in an epoch above its config epoch. Rule: E-34, E-42,
@@ -227,19 +227,19 @@ func TestLeadershipIsCheckedAgain(t *testing.T) {
 		return w, m
 	}
 	w, m := lead()
-	require.Equal(t, leads, w.c.mayPromote(m))
+	require.Equal(t, leadershipHeld, w.c.checkLeadership(m))
 	m.ballot.CastSelf(w.now.Mono, 2, "another")
-	require.Equal(t, superseded, w.c.mayPromote(m))
+	require.Equal(t, leadershipSuperseded, w.c.checkLeadership(m))
 
 	w, m = lead()
 	m.configEpoch = 1
-	require.Equal(t, superseded, w.c.mayPromote(m))
+	require.Equal(t, leadershipSuperseded, w.c.checkLeadership(m))
 
 	w, m = lead()
 	for _, p := range m.peers {
 		p.voteReply.sentAt = w.now.Mono - time.Second
 	}
-	require.Equal(t, waits, w.c.mayPromote(m), "no vote is fresh: they must be requested again first")
+	require.Equal(t, leadershipPending, w.c.checkLeadership(m), "no vote is fresh: they must be requested again first")
 }
 
 // A Sentinel starts no election while it cannot receive the requests of a better-ranked peer, nor before its slot

@@ -44,10 +44,10 @@ func (c *Core) downTime(i *instance) time.Duration {
 	if m.isUnreachable() {
 		at = min(at, m.link.reach.Since+m.unreachableAfter)
 	}
-	return min(at, m.refusedEnd(), m.syncDownTime(), m.unfitTime(), m.replacedSeedTime(), m.shutdownDownTime())
+	return min(at, m.refusedDownTime(), m.syncDownTime(), m.unfitTime(), m.replacedSeedTime(), m.shutdownDownTime())
 }
 
-// downDue returns when judgeDown must run next. Sending a PING does not schedule the instance, so a healthy one is
+// downDue returns when updateSDown must run next. Sending a PING does not schedule the instance, so a healthy one is
 // also checked once per down-after period, in case its next PING gets no reply.
 func (c *Core) downDue(i *instance) time.Duration {
 	if c.tilt || i.sdown {
@@ -56,11 +56,11 @@ func (c *Core) downDue(i *instance) time.Duration {
 	return min(c.downTime(i), c.now.Mono+i.of.downAfter+1)
 }
 
-// judgeDown sets or clears SDOWN, and starts what follows from a change. In TILT it changes nothing, because this
+// updateSDown sets or clears SDOWN, and starts what follows from a change. In TILT it changes nothing, because this
 // Sentinel's own stall may be the cause of a timeout.
 //
 // Rule: B-312, B-803.
-func (c *Core) judgeDown(i *instance) {
+func (c *Core) updateSDown(i *instance) {
 	if c.tilt {
 		return
 	}
@@ -73,18 +73,18 @@ func (c *Core) judgeDown(i *instance) {
 	if down {
 		i.sdownSince = c.now.Mono
 		c.event(event.SDown, i, "")
-		c.renewSilentLink(i)
+		c.reconnectTimedOutLink(i)
 	} else {
 		i.killSent = false
 		// It may be a former master that has returned and accepts writes, so check its role now (W-12).
-		c.askAnew(i)
+		c.requestInfoNow(i)
 		c.event(event.SDownEnd, i, "")
 	}
 	if i.kind == kindMaster && down {
 		c.masterWentDown(i.of)
 	}
 	if i.of.shard != nil && i.kind != kindPeer {
-		c.nodeWentDown(i)
+		c.handleNodeSDownChange(i)
 	}
 	c.touch(&i.of.node)
 }
@@ -99,12 +99,12 @@ func (c *Core) masterWentDown(m *master) {
 		c.logLine(event.LevelNotice, m.describe(c)+" is SDOWN: "+evidence)
 	}
 	for _, p := range m.peers {
-		p.answered, p.askStep, p.askedAt = false, 0, never
+		p.repliedInOutage, p.disagreements, p.queriedAt = false, 0, never
 		// Such evidence can arise again before an opinion on the previous outage has expired.
 		p.opinionDown = p.opinionDown && evidence == ""
 	}
 	c.snapshotFollowers(m)
-	c.recallReplicas(m)
+	c.restoreResetReplicas(m)
 	for _, r := range m.replicas {
 		r.infoPoll.request()
 		c.touch(&r.instance)
@@ -115,7 +115,7 @@ func (c *Core) masterWentDown(m *master) {
 func (i *instance) markDown(down bool) {
 	if i.sdown != down {
 		i.sdown = down
-		i.link.countDown(down)
+		i.link.countSDown(down)
 	}
 }
 
@@ -147,6 +147,6 @@ func (s *rebootState) endReboot() { s.rebooted = false }
 func (c *Core) killBusyScript(l *link) {
 	if i := l.users[0]; i.kind != kindPeer && i.sdown && !i.killSent {
 		i.killSent = true
-		c.sendNow(&l.cmd, pending{}, []string{l.word("SCRIPT"), "KILL"})
+		c.sendNow(&l.cmd, pending{}, []string{l.commandName("SCRIPT"), "KILL"})
 	}
 }

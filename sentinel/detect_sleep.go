@@ -13,22 +13,22 @@ import (
 // Rule: E-34.
 const sleepMin = 500 * time.Millisecond
 
-// slept handles a suspension of the host that lasted d. The monotonic clock does not count that time, so earlier
+// handleSuspension handles a suspension of the host that lasted d. The monotonic clock does not count that time, so earlier
 // observations would wrongly appear fresh. A long suspension starts TILT. The ping clocks restart in any case, because
 // connections may have closed unnoticed.
 //
 // Rule, E-34, I-16.
-func (c *Core) slept(d time.Duration) {
+func (c *Core) handleSuspension(d time.Duration) {
 	if d < sleepMin {
 		return
 	}
-	c.lateTick = c.now.Mono
+	c.pingClocksResetAt = c.now.Mono
 	if d > c.params.TiltTrigger {
 		c.enterTilt(fmt.Sprintf("the host was suspended for %d ms", d.Milliseconds()))
 	} else {
 		c.warnNow(fmt.Sprintf("The host was suspended for %d ms", d.Milliseconds()))
 	}
-	c.age(d)
+	c.ageObservations(d)
 	c.touchAll()
 }
 
@@ -50,19 +50,19 @@ func (c *Core) checkWallClock(from Stamp, in Input) {
 	}
 	// A backward jump counts too, because setting the clock back during a pause hides its length.
 	if jump.Abs() > sleepMin {
-		c.age(jump.Abs())
+		c.ageObservations(jump.Abs())
 	}
 }
 
-// age makes all observations and pending queries older by d: opinions, votes, INFO and hellos. This keeps a failover
+// ageObservations makes all observations and pending queries older by d: opinions, votes, INFO and hellos. This keeps a failover
 // from acting on evidence from before a pause. It repeats the queries that are needed now, and aborts an attempt that
 // would have expired during d.
 //
 // Rule: B-320, E-34, E-50, S-4.
-func (c *Core) age(d time.Duration) {
+func (c *Core) ageObservations(d time.Duration) {
 	d = min(d, 365*24*time.Hour) // everything has expired after a year, and the cap prevents overflow
 	for _, cn := range c.conns { // map order does not matter, because connections are independent
-		cn.pending.age(d)
+		cn.pending.backdate(d)
 	}
 	for _, m := range c.masters {
 		m.eachInstance(func(i *instance) {
@@ -74,13 +74,13 @@ func (c *Core) age(d time.Duration) {
 			c.touch(i)
 		})
 		for _, p := range m.peers {
-			p.answeredAt = backdated(p.answeredAt, d)
+			p.opinionAt = backdated(p.opinionAt, d)
 			p.ageHello(d)
 			p.voteReply.sentAt = backdated(p.voteReply.sentAt, d)
-			p.askedAt = never
+			p.queriedAt = never
 		}
 		if s := m.failover.state; (s == stateWaitStart || s == stateSelectSlave) && d > m.timing(c).Limit() {
-			c.outOfTime(m)
+			c.abortForExpiredVotes(m)
 		}
 		c.touch(&m.node)
 	}

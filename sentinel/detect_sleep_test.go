@@ -17,15 +17,15 @@ func leading(t *testing.T) (*rig, *master, *peer) {
 	c, m := r.c, r.c.masters[0]
 	p := m.peers[0]
 	m.sdown, m.sdownSince, m.odown, m.odownSince = true, r.now.Mono, true, r.now.Mono
-	m.link.downs = 1
-	c.start(m, automatic)
+	m.link.sdownUsers = 1
+	c.startAttempt(m, kindAutomatic)
 	c.durableSeq = c.seq
-	p.opinionDown, p.answered, p.answeredAt = true, true, r.now.Mono
+	p.opinionDown, p.repliedInOutage, p.opinionAt = true, true, r.now.Mono
 	p.voteReply.kind, p.voteReply.sentAt = quorum.VoteGranted, r.now.Mono
 	m.infoAt = r.now.Mono
 	m.failover.state = stateSelectSlave
 	require.Equal(t, 2, c.freshVotes(m))
-	require.True(t, p.saysDown(c))
+	require.True(t, p.reportsDown(c))
 	return r, m, p
 }
 
@@ -35,22 +35,22 @@ func leading(t *testing.T) (*rig, *master, *peer) {
 // Rule, E-34, S-4.
 func TestSuspendedMachine(t *testing.T) {
 	r, m, p := leading(t)
-	r.c.slept(400 * time.Millisecond)
+	r.c.handleSuspension(400 * time.Millisecond)
 	require.Equal(t, 2, r.c.freshVotes(m), "shorter than the lease")
 
-	r.c.slept(time.Second)
+	r.c.handleSuspension(time.Second)
 	require.False(t, r.c.tilt)
 	require.Equal(t, 1, r.c.freshVotes(m))
-	require.Equal(t, waits, r.c.mayPromote(m))
-	require.True(t, p.saysDown(r.c), "it is not that old")
+	require.Equal(t, leadershipPending, r.c.checkLeadership(m))
+	require.True(t, p.reportsDown(r.c), "it is not that old")
 	require.Zero(t, p.link.silence(r.c), "its reply may have been lost meanwhile")
 
 	r, m, p = leading(t)
-	r.c.slept(time.Hour)
-	out := told(r.c.finish())
+	r.c.handleSuspension(time.Hour)
+	out := told(r.c.finishStep())
 	require.True(t, r.c.tilt)
 	require.Contains(t, out, "# +tilt #tilt mode entered")
-	require.False(t, p.saysDown(r.c))
+	require.False(t, p.reportsDown(r.c))
 	require.Equal(t, r.now.Mono-time.Hour, m.infoAt)
 	require.Equal(t, stateNone, m.failover.state, "its time is over")
 }
@@ -80,7 +80,7 @@ func TestWallClockIsSet(t *testing.T) {
 
 	set(r, time.Hour.Milliseconds(), Tick{})
 	require.False(t, r.c.tilt)
-	require.False(t, p.saysDown(r.c))
+	require.False(t, p.reportsDown(r.c))
 	require.Equal(t, silent, p.link.silence(r.c))
 	require.Equal(t, stateNone, m.failover.state)
 

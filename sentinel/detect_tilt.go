@@ -15,13 +15,13 @@ const stallMin = 150 * time.Millisecond
 
 // tiltState tracks this process's own stalls, and the TILT mode that a long one starts.
 type tiltState struct {
-	lastTick  time.Duration // the last Tick, or the end of the last stall
-	lateTick  time.Duration // the ping clocks restarted at this time, after TILT or a suspension; never = none
-	stalled   time.Duration // total length of all stalls, which the ping clocks exclude
-	stalledAt time.Duration // when the last stall ended
-	tilt      bool
-	tiltAt    time.Duration // when TILT last began or restarted
-	tilts     int           // how often TILT has begun or restarted
+	lastTick          time.Duration // the last Tick, or the end of the last stall
+	pingClocksResetAt time.Duration // the ping clocks restarted at this time, after TILT or a suspension; never = none
+	totalStallTime    time.Duration // total length of all stalls, which the ping clocks exclude
+	stalledAt         time.Duration // when the last stall ended
+	tilt              bool
+	tiltAt            time.Duration // when TILT last began or restarted
+	tilts             int           // how often TILT has begun or restarted
 }
 
 // checkStall measures how late the event loop is, and enters or leaves TILT. It runs first in every step, so that no
@@ -30,9 +30,9 @@ type tiltState struct {
 // Rule: B-801, R-9, R-18.
 func (c *Core) checkStall() {
 	gap := c.now.Mono - c.lastTick
-	late := gap - tickEvery
+	late := gap - tickPeriod
 	if late > stallMin {
-		c.stalled, c.stalledAt = c.stalled+late, c.now.Mono
+		c.totalStallTime, c.stalledAt = c.totalStallTime+late, c.now.Mono
 	}
 	if gap > c.params.TiltTrigger {
 		c.enterTilt(fmt.Sprintf("the event loop was late by %d ms", late.Milliseconds()))
@@ -44,9 +44,9 @@ func (c *Core) checkStall() {
 	if c.tilt && c.now.Mono-c.tiltAt >= c.params.TiltPeriod {
 		c.tilt = false
 		c.counts.TiltTime += c.now.Mono - c.tiltAt
-		c.say(event.TiltEnd, event.Event{Payload: "#tilt mode exited"}, nil)
+		c.publishEvent(event.TiltEnd, event.Event{Payload: "#tilt mode exited"}, nil)
 		for _, m := range c.masters {
-			c.postponed(m)
+			c.restartElectionAfterTilt(m)
 		}
 		c.touchAll()
 	}
@@ -59,9 +59,9 @@ func (c *Core) enterTilt(why string) {
 	if c.tilt {
 		c.counts.TiltTime += c.now.Mono - c.tiltAt
 	}
-	c.tilt, c.tiltAt, c.lastTick, c.lateTick = true, c.now.Mono, c.now.Mono, c.now.Mono
+	c.tilt, c.tiltAt, c.lastTick, c.pingClocksResetAt = true, c.now.Mono, c.now.Mono, c.now.Mono
 	c.tilts++
-	c.say(event.Tilt, event.Event{Payload: "#tilt mode entered"}, nil)
+	c.publishEvent(event.Tilt, event.Event{Payload: "#tilt mode entered"}, nil)
 	c.logLine(event.LevelWarning, "TILT because "+why)
 }
 

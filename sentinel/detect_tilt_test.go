@@ -13,12 +13,12 @@ import (
 // Rule, W-20.
 func TestOwnStallCausesNoTimeout(t *testing.T) {
 	w := newWires(t, down(watched("mm", "10.0.0.1", 6379, 2), time.Second))
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	w.up(6379, false)
 	w.pong(6379)
 	w.pass(200 * time.Millisecond)
 	m := w.c.masters[0]
-	require.True(t, m.link.waits)
+	require.True(t, m.link.isPingPending)
 	w.advance(1500 * time.Millisecond)
 	w.put(Tick{})
 	require.False(t, m.sdown)
@@ -31,7 +31,7 @@ func TestOwnStallCausesNoTimeout(t *testing.T) {
 // A Sentinel that stalls repeatedly, as on an overloaded host, still detects failures. Rule: R-18.
 func TestStallsDoNotBlind(t *testing.T) {
 	w := newWires(t, down(watched("mm", "10.0.0.1", 6379, 2), time.Second))
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	m := w.c.masters[0]
 	for range 20 {
 		w.advance(500 * time.Millisecond)
@@ -64,7 +64,7 @@ func TestVotesThatComeTooLate(t *testing.T) {
 	w.saved()
 	var events []string
 	for w.c.tilt {
-		w.advance(tickEvery)
+		w.advance(tickPeriod)
 		events = append(events, told(w.step(Tick{}))...)
 	}
 	require.Contains(t, events, "# -failover-abort-not-elected master mm 10.0.0.1 6379")

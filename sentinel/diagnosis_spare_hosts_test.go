@@ -17,7 +17,7 @@ func TestSpareHostsOfAShard(t *testing.T) {
 		"healthy":                         {func(*rig) {}, 1},
 		"another shard lacks its replica": {func(r *rig) { r.fell(&r.c.byName["drx/m3"].replicas[0].instance) }, 0},
 		"another shard is down":           {func(r *rig) { r.fell(&r.c.byName["drx/m3"].instance) }, 0},
-		"no rescue of two masters":        {func(r *rig) { r.c.clusters[0].proto.options.ClusterFailover = "watch" }, 0},
+		"no rescue of two masters":        {func(r *rig) { r.c.clusters[0].template.options.ClusterFailover = "watch" }, 0},
 		"this Sentinel cannot save":       {func(r *rig) { r.c.saveError = "read-only file system" }, 0},
 		"its proxy does not serve":        {func(r *rig) { r.c.noteProxyService(ProxyService{ID: "app", Name: "drx", Cause: "full"}) }, 0},
 	} {
@@ -31,7 +31,7 @@ func TestSpareHostsOfAShard(t *testing.T) {
 				}
 			}
 			tc.fault(r)
-			require.Equal(t, tc.want, r.c.service(r.c.byName["drx/m2"], true).SpareHosts)
+			require.Equal(t, tc.want, r.c.serviceFacts(r.c.byName["drx/m2"], true).SpareHosts)
 		})
 	}
 }

@@ -18,7 +18,7 @@ import (
 func (c *Core) Dump(w io.Writer) error {
 	b := bufio.NewWriter(w)
 	d := dumper{b}
-	d.line(0, "sentinel %s epoch=%d heard=%d mono=%s", c.myID, c.epoch, c.heard.epoch, c.now.Mono)
+	d.line(0, "sentinel %s epoch=%d heard=%d mono=%s", c.myID, c.epoch, c.highestAnnounced.epoch, c.now.Mono)
 	d.line(1, "settings loglevel=%q deny-scripts=%t resolve=%t announce-names=%t announce=%q:%d user=%q pass=%s",
 		c.logLevel, c.denyScripts, c.resolveHostnames, c.announceHostnames, c.announceIP, c.announcePort,
 		c.peerUser, masked(&c.peerPass))
@@ -26,15 +26,15 @@ func (c *Core) Dump(w io.Writer) error {
 		d.line(1, "period %s %s", name, period)
 	}
 	d.line(1, "disk seq=%d settled=%d error=%q slow=%t waiting=%d silent=%s floor=%d written=%d since=%s sick=%t", c.seq, c.durableSeq, c.saveError, c.slowDisk, len(c.waiting),
-		at(c.votingSuspended.Until), c.votingSuspended.Floor, c.disk.Returned, at(c.disk.BeganAt), c.disk.Blocking)
-	d.line(1, "tilt %t since=%s times=%d tick=%s late=%s", c.tilt, at(c.tiltAt), c.tilts, at(c.lastTick), at(c.lateTick))
-	d.line(1, "simulate %d hellos-dropped=%d", c.simulate, c.badHello.dropped)
+		formatMono(c.votingSuspended.Until), c.votingSuspended.Floor, c.disk.Returned, formatMono(c.disk.BeganAt), c.disk.Blocking)
+	d.line(1, "tilt %t since=%s times=%d tick=%s late=%s", c.tilt, formatMono(c.tiltAt), c.tilts, formatMono(c.lastTick), formatMono(c.pingClocksResetAt))
+	d.line(1, "simulate %d hellos-dropped=%d", c.simulate, c.droppedHellos.dropped)
 	for _, p := range c.monitors {
-		d.line(1, "monitor %q %q:%d quorum=%d until=%s", p.name, p.host, p.port, p.quorum, at(p.until))
+		d.line(1, "monitor %q %q:%d quorum=%d until=%s", p.name, p.host, p.port, p.quorum, formatMono(p.until))
 	}
 	for i, j := range c.scripts.Jobs() {
 		d.line(1, "script %d job=%d running=%t pid=%d starts=%d since=%s next=%s %q",
-			i, j.ID, j.Running, j.PID, j.Attempts, at(j.Since), at(j.StartAt), j.Argv)
+			i, j.ID, j.Running, j.PID, j.Attempts, formatMono(j.Since), formatMono(j.StartAt), j.Argv)
 	}
 	for _, name := range sortedKeys(c.names.Entries()) {
 		n := c.names.Entries()[name]
@@ -72,12 +72,12 @@ func (d dumper) master(m *master) {
 	}
 	d.line(2, "%s", options)
 	d.line(2, "epochs config=%d leader=%d vote=%q cast=%s heard=%s",
-		m.configEpoch, m.ballot.Epoch, m.ballot.Vote, at(m.ballot.CastAt()), at(m.ballot.HeardAt()))
+		m.configEpoch, m.ballot.Epoch, m.ballot.Vote, formatMono(m.ballot.CastAt()), formatMono(m.ballot.HeardAt()))
 	d.line(2, "odown %t since=%s rebooted=%t,%s born=%s switched=%s by %q",
-		m.odown, at(m.odownSince), m.rebooted, at(m.rebootedAt), at(m.discoverySince), at(m.switched.at), m.switched.by)
+		m.odown, formatMono(m.odownSince), m.rebooted, formatMono(m.rebootedAt), formatMono(m.discoverySince), formatMono(m.switched.at), m.switched.by)
 	e := &m.election
 	d.line(2, "election attempts=%d last=%s lost=%d pause=%s failed=%q start=%s",
-		e.attempts, at(e.lastAttempt), e.lost, at(e.pauseUntil), sortedKeys(e.failed), at(e.startAt))
+		e.attempts, formatMono(e.lastAttempt), e.lost, formatMono(e.pauseUntil), sortedKeys(e.failed), formatMono(e.startAt))
 	f := &m.failover
 	if f.state != stateNone {
 		promoted := ""
@@ -85,24 +85,24 @@ func (d dumper) master(m *master) {
 			promoted = f.promoted.name
 		}
 		d.line(2, "failover %s epoch=%d kind=%s started=%s since=%s promoted=%q",
-			f.state, f.epoch, f.kind, at(f.startedAt), at(f.stateSince), promoted)
+			f.state, f.epoch, f.kind, formatMono(f.startedAt), formatMono(f.stateSince), promoted)
 	}
 	d.instance(2, &m.instance)
 	replicas := slices.Clone(m.replicas)
 	slices.SortFunc(replicas, func(a, b *replica) int { return strings.Compare(a.name, b.name) })
 	for _, r := range replicas {
 		d.line(2, "replica %q %s promoted=%t reconf=%d sent=%s tried=%t followed=%t joined=%s left=%d demoted=%s,%t",
-			r.name, addrText(&r.instance), r.promoted, r.reconf, at(r.sentAt), r.tried, r.followed, at(r.joinedAt), r.departures, at(r.demotedAt), r.demoting)
+			r.name, addrText(&r.instance), r.promoted, r.reconf, formatMono(r.sentAt), r.tried, r.hasBeenReplica, formatMono(r.joinedAt), r.departures, formatMono(r.demotedAt), r.demoting)
 		d.instance(3, &r.instance)
 	}
 	peers := slices.Clone(m.peers)
 	slices.SortFunc(peers, func(a, b *peer) int { return strings.Compare(a.runID, b.runID) })
 	for _, p := range peers {
 		d.line(2, "peer %q %s heard=%s says=%s:%d/%d down=%t,%t answered=%s vote=%q/%d",
-			p.runID, addrText(&p.instance), at(p.heardAt), p.said.addr.Host, p.said.addr.Port, p.said.epoch,
-			p.opinionDown, p.answered, at(p.answeredAt), p.leader, p.leaderEpoch)
-		d.line(3, "vouched=%t", p.vouched)
-		d.line(3, "asks busy=%d step=%d at=%s theirs=%s reply=%s since=%s", p.asks, p.askStep, at(p.askedAt), at(p.asksAt), p.voteReply.kind, at(p.voteReply.asked))
+			p.runID, addrText(&p.instance), formatMono(p.helloReceivedAt), p.announcedConfig.addr.Host, p.announcedConfig.addr.Port, p.announcedConfig.epoch,
+			p.opinionDown, p.repliedInOutage, formatMono(p.opinionAt), p.leader, p.leaderEpoch)
+		d.line(3, "vouched=%t", p.isEstablished)
+		d.line(3, "asks busy=%d step=%d at=%s theirs=%s reply=%s since=%s", p.queriesInFlight, p.disagreements, formatMono(p.queriedAt), formatMono(p.queryReceivedAt), p.voteReply.kind, formatMono(p.voteReply.oldestRequestAt))
 		d.instance(3, &p.instance)
 	}
 }
@@ -111,27 +111,27 @@ func (d dumper) master(m *master) {
 func (d dumper) instance(depth int, i *instance) {
 	l := i.link
 	d.line(depth, "link cmd=%d/%d pub=%d/%d sharers=%d ping=%t,%s ok=%s reply=%s rtt=%s refused=%s own=%t proof=%s,%t",
-		l.cmd.state, l.cmd.pending.len(), l.pub.state, l.pub.pending.len(), len(l.users), l.waits, at(l.pendingSince),
-		at(l.lastOK), at(l.lastReply), l.rtt, at(l.refusedAt), l.isGosentinel, l.proof, l.identified)
+		l.cmd.state, l.cmd.pending.len(), l.pub.state, l.pub.pending.len(), len(l.users), l.isPingPending, formatMono(l.pendingSince),
+		formatMono(l.lastOK), formatMono(l.lastReply), l.rtt, formatMono(l.refusedAt), l.isGosentinel, l.proof, l.identified)
 	if i.kind == kindPeer && l.voteReplyGate > 0 {
-		d.line(depth, "deaf to=%d end=%s", l.voteReplyGate, at(l.voteReplyGateOpened))
+		d.line(depth, "deaf to=%d end=%s", l.voteReplyGate, formatMono(l.voteReplyGateOpened))
 	}
-	d.line(depth, "state sdown=%t,%s kill=%t hello=%s busy=%t now=%t", i.sdown, at(i.sdownSince), i.killSent, at(i.helloAt), i.helloBusy, i.helloNow)
+	d.line(depth, "state sdown=%t,%s kill=%t hello=%s busy=%t now=%t", i.sdown, formatMono(i.sdownSince), i.killSent, formatMono(i.helloAt), i.helloInFlight, i.helloRequested)
 	if i.kind == kindPeer {
 		return
 	}
 	in := &i.info
 	d.line(depth, "info run=%q role=%s,%s at=%s master=%s:%d up=%t down=%s priority=%d offset=%d announced=%t replid=%q,%q conf=%s",
-		i.runID, i.role, at(i.roleSince), at(i.infoAt), in.MasterHost, in.MasterPort, in.LinkUp, in.LinkDown,
-		in.Priority, in.Offset, in.Announced, in.ReplID, in.ReplID2, at(i.confSince))
+		i.runID, i.role, formatMono(i.roleSince), formatMono(i.infoAt), in.MasterHost, in.MasterPort, in.LinkUp, in.LinkDown,
+		in.Priority, in.Offset, in.Announced, in.ReplID, in.ReplID2, formatMono(i.upstreamSince))
 }
 
 func addrText(i *instance) string {
 	return fmt.Sprintf("%q(%s):%d", i.addr.Host, i.addr.IP, i.addr.Port)
 }
 
-// at formats a monotonic time, with "-" for never and "+" for farAway.
-func at(t time.Duration) string {
+// formatMono formats a monotonic time, with "-" for never and "+" for farAway.
+func formatMono(t time.Duration) string {
 	switch {
 	case t <= never:
 		return "-"

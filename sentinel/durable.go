@@ -10,13 +10,13 @@ import (
 
 // durability tracks which changes of the state file have been written.
 type durability struct {
-	seq         Seq       // the latest change of durable state
-	durableSeq  Seq       // changes up to this one are saved, or their write has failed and no effect waits for it
-	requiredSeq Seq       // the latest change for which effects wait; see changeAdvisory
-	dirty       bool      // this step has made a change, and must end with a Persist
-	saveError   string    // why the last write failed; "" = it succeeded
-	slowDisk    bool      // the last write failed or was slow, so peers get to start an election first (E-14)
-	waiting     []waiting // masters to schedule when a write completes
+	seq         Seq           // the latest change of durable state
+	durableSeq  Seq           // changes up to this one are saved, or their write has failed and no effect waits for it
+	requiredSeq Seq           // the latest change for which effects wait; see markChangedAdvisory
+	dirty       bool          // this step has made a change, and must end with a Persist
+	saveError   string        // why the last write failed; "" = it succeeded
+	slowDisk    bool          // the last write failed or was slow, so peers get to start an election first (E-14)
+	waiting     []writeWaiter // masters to schedule when a write completes
 }
 
 // Durable returns the state to write now, and the Seq that it covers. It may be called between any two steps. The
@@ -24,7 +24,7 @@ type durability struct {
 //
 // Rule: B-1001, C-90.
 func (c *Core) Durable() (conf.State, Seq) {
-	st := c.general
+	st := c.globalConf
 	st.LogLevel = c.logLevel
 	st.MyID = c.myID
 	st.CurrentEpoch = uint64(c.epoch)
@@ -36,14 +36,14 @@ func (c *Core) Durable() (conf.State, Seq) {
 	st.Masters = make([]*conf.Master, 0, len(c.masters))
 	for _, m := range c.masters {
 		if m.saved == nil {
-			m.saved = c.record(m)
+			m.saved = c.savedMaster(m)
 		}
 		if m.shard == nil {
 			st.Masters = append(st.Masters, m.saved)
 		}
 	}
 	for _, rc := range c.clusters {
-		f := &conf.Cluster{Name: rc.name, Seeds: rc.seeds, Options: rc.proto.options.Clone()}
+		f := &conf.Cluster{Name: rc.name, Seeds: rc.seeds, Options: rc.template.options.Clone()}
 		for _, m := range rc.shards {
 			f.Shards = append(f.Shards, m.saved)
 		}
@@ -58,15 +58,15 @@ func (c *Core) Durable() (conf.State, Seq) {
 // Rule: C-93, R-8.
 func (c *Core) RequiredSeq() Seq { return c.requiredSeq }
 
-// record builds the saved form of m, with only the peers that count as voters. Once a promotion is announced, it saves
+// savedMaster builds the saved form of m, with only the peers that count as voters. Once a promotion is announced, it saves
 // the promoted replica as the master and the old master as a replica. A Sentinel that crashes before the end of the
 // failover then restarts with the new configuration.
 //
 // Rule: B-1005, C-104, E-21.
-func (c *Core) record(m *master) *conf.Master {
+func (c *Core) savedMaster(m *master) *conf.Master {
 	f := &conf.Master{
 		Name:           m.name,
-		Addr:           c.endpoint(m.current()),
+		Addr:           c.endpoint(m.announcedAddr()),
 		Options:        m.options.Clone(),
 		ConfigEpoch:    uint64(m.configEpoch),
 		LeaderEpoch:    uint64(m.ballot.Epoch),
@@ -75,19 +75,19 @@ func (c *Core) record(m *master) *conf.Master {
 		Sentinels:      make([]conf.Peer, 0, len(m.peers)),
 	}
 	if m.shard != nil {
-		f.Nodes = slices.Clone(m.shard.known)
+		f.Nodes = slices.Clone(m.shard.savedNodes)
 	} else {
-		f.DataHistory = m.copies.history.Format(c.replicaName(m.current()))
+		f.DataHistory = m.copies.history.Format(c.replicaName(m.announcedAddr()))
 		f.LostWrites, f.FormerMasters, f.AdoptedFrom = c.savedLostWrites(m), m.savedFormerMasters(), c.savedAdoptedFrom(m)
 	}
-	for _, addr := range m.addresses() {
-		if addr.Same(m.current()) {
+	for _, addr := range m.replicaAddresses() {
+		if addr.Same(m.announcedAddr()) {
 			addr = m.addr
 		}
 		f.Replicas = append(f.Replicas, c.endpoint(addr))
 	}
 	for _, p := range m.peers {
-		if !p.counts() {
+		if !p.countsAsVoter() {
 			continue
 		}
 		f.Sentinels = append(f.Sentinels, conf.Peer{Addr: c.endpoint(p.addr), RunID: p.runID})
@@ -102,28 +102,28 @@ func (c *Core) endpoint(a replication.Addr) conf.Endpoint {
 	return conf.Endpoint{Host: a.Shown(c.announceHostnames), Port: a.Port}
 }
 
-// change marks the durable state as changed. Effects that are emitted afterwards wait until it is saved.
-func (c *Core) change() {
-	c.changeAdvisory()
+// markChanged marks the durable state as changed. Effects that are emitted afterwards wait until it is saved.
+func (c *Core) markChanged() {
+	c.markChangedAdvisory()
 	c.requiredSeq = c.seq
 }
 
-// changeAdvisory starts a write for which nothing waits, because no vote or lease depends on it.
+// markChangedAdvisory starts a write for which nothing waits, because no vote or lease depends on it.
 //
 // Rule: R-8.
-func (c *Core) changeAdvisory() {
+func (c *Core) markChangedAdvisory() {
 	if !c.dirty {
 		c.dirty = true
 		c.seq++
 		invariant.That(c.seq > c.durableSeq, "E-40", "the new change is already marked as durable")
-		c.disk.Begin(c.now.Mono, c.stalled)
+		c.disk.Begin(c.now.Mono, c.totalStallTime)
 	}
 }
 
-// changeMaster is change for the saved record of m.
-func (c *Core) changeMaster(m *master) {
+// markMasterChanged is change for the saved record of m.
+func (c *Core) markMasterChanged(m *master) {
 	m.saved = nil
-	c.change()
+	c.markChanged()
 }
 
 // takePersist returns the effect that writes the changes of this step.

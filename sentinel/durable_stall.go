@@ -18,7 +18,7 @@ func (c *Core) writeReturned(in Persisted) {
 	d.Finish(uint64(in.Seq), mustBeRetried)
 	// The daemon immediately writes what has changed in the meantime.
 	if !d.Failing && uint64(c.seq) > d.Returned {
-		d.Begin(c.now.Mono, c.stalled)
+		d.Begin(c.now.Mono, c.totalStallTime)
 	}
 	if !wasStalled {
 		return
@@ -31,7 +31,7 @@ func (c *Core) writeReturned(in Persisted) {
 }
 
 func (c *Core) diskDue() time.Duration {
-	return c.disk.Due(c.now.Mono, c.stalled, c.requiredSeq > c.durableSeq)
+	return c.disk.Due(c.now.Mono, c.totalStallTime, c.requiredSeq > c.durableSeq)
 }
 
 // diskProblem returns why the state is not saved, or "". It includes advisory writes, because the next vote would fail
@@ -86,12 +86,12 @@ func (c *Core) requestWithoutDisk(in Request, h handler) {
 	isPolled := name == "sentinel|register" || name == "sentinel|lease"
 	switch {
 	case isDiagnostic && !hidesPromotion:
-		first := len(c.out)
+		first := len(c.effects)
 		h.run(c, in)
-		for k := first; k < len(c.out); k++ {
-			_, isReply := c.out[k].Action.(Respond)
+		for k := first; k < len(c.effects); k++ {
+			_, isReply := c.effects[k].Action.(Respond)
 			if isReply {
-				c.out[k].After = 0
+				c.effects[k].After = 0
 			}
 		}
 	case isDiagnostic, isPolled && c.disk.Blocking:

@@ -115,9 +115,9 @@ func TestObserverDoesNotWaitForItsDisk(t *testing.T) {
 	switchOver := func() []Effect {
 		r.c.epoch++
 		m.configEpoch = r.c.epoch
-		r.c.changeMaster(m)
+		r.c.markMasterChanged(m)
 		r.c.publishView(m)
-		r.c.recordAndSaySwitch(m, r.c.text(m.addr), r.c.text(own))
+		r.c.recordAndPublishSwitch(m, r.c.announcedEndpoint(m.addr), r.c.announcedEndpoint(own))
 		r.c.switchMaster(m, own, "")
 		return r.step(Tick{})
 	}
@@ -139,8 +139,8 @@ func TestObserverDoesNotWaitForItsDisk(t *testing.T) {
 	// A switch without a promotion also waits for its write, although its view is published with its event.
 	r.c.epoch++
 	m.configEpoch = r.c.epoch
-	r.c.changeMaster(m)
-	r.c.recordAndSaySwitch(m, r.c.text(m.addr), r.c.text(own))
+	r.c.markMasterChanged(m)
+	r.c.recordAndPublishSwitch(m, r.c.announcedEndpoint(m.addr), r.c.announcedEndpoint(own))
 	r.c.switchMaster(m, own, "")
 	r.step(Tick{})
 	out = told(r.step(request(1, "PUBLISH", helloChannel, helloOf(0, 30, "10.0.0.1,6379", 30))))

@@ -99,7 +99,7 @@ func TestLoad(t *testing.T) {
 		require.EqualValues(t, 7, m.configEpoch)
 		require.EqualValues(t, 11, m.ballot.Epoch)
 		require.Equal(t, never, m.discoverySince, "its peers are known")
-		standing := r.c.standing(m)
+		standing := r.c.voteStanding(m)
 		require.Equal(t, r.now.Mono+2*time.Second, m.ballot.LockEnd(standing), "the vote of epoch 11 is unfinished")
 	})
 	t.Run("config epoch raises the current one", func(t *testing.T) {
@@ -107,11 +107,11 @@ func TestLoad(t *testing.T) {
 		st.CurrentEpoch, st.Masters[0].ConfigEpoch = 3, 20
 		require.EqualValues(t, 20, newRig(t, st).c.epoch)
 	})
-	t.Run("no attempt of ours is older than a vote", func(t *testing.T) {
+	t.Run("no local attempt is older than a vote", func(t *testing.T) {
 		st := loaded()
 		st.CurrentEpoch, st.Masters[0].LeaderEpoch = 3, 20
 		r := newRig(t, st)
-		r.c.start(r.c.byName["mm"], automatic)
+		r.c.startAttempt(r.c.byName["mm"], kindAutomatic)
 		require.EqualValues(t, 21, r.c.byName["mm"].ballot.Epoch)
 	})
 	t.Run("no leader-epoch line", func(t *testing.T) {

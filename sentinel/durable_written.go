@@ -12,14 +12,14 @@ import (
 //
 // Rule: R-8, SY-2.
 func (c *Core) StrictDurability() bool {
-	return c.general.StrictDurability || slices.ContainsFunc(c.masters, (*master).wantsSync)
+	return c.globalConf.StrictDurability || slices.ContainsFunc(c.masters, (*master).wantsSync)
 }
 
-// persisted handles the result of a write, and releases what waited for it. It does so even if the write failed, so
+// handlePersisted handles the result of a write, and releases what waited for it. It does so even if the write failed, so
 // that a read-only file does not prevent failovers, unless strict durability is on. The daemon retries a failed write.
 //
 // Rule: R-8, E-43.
-func (c *Core) persisted(in Persisted) {
+func (c *Core) handlePersisted(in Persisted) {
 	invariant.That(in.Seq <= c.seq, "E-40", "change %d is reported as written, but the latest change is %d", in.Seq, c.seq)
 	c.saveError = in.Reason
 	required := c.disk.Unsaved || in.Seq == 0 || c.requiredSeq > c.durableSeq
@@ -56,5 +56,5 @@ func (c *Core) persisted(in Persisted) {
 
 // awaitWrite schedules m for when the latest change has been saved.
 func (c *Core) awaitWrite(m *master) {
-	c.waiting = append(c.waiting, waiting{c.seq, m, m.ballot.Epoch})
+	c.waiting = append(c.waiting, writeWaiter{c.seq, m, m.ballot.Epoch})
 }

@@ -15,26 +15,26 @@ import (
 //
 // Rule: election.md section 2.
 type election struct {
-	attempts           int                   // started in this outage
-	lastAttempt        time.Duration         // the start of the latest attempt; never = none
-	hopeless           bool                  // no server could be promoted at the last evaluation
-	changedAt          time.Duration         // when that last changed; never = it has not
-	hurried            int                   // consecutive attempts that closely followed the previous one
-	lost               int                   // consecutive lost elections, which lengthen the backoff
-	expired            int                   // elections that timed out in this outage
-	pauseUntil         time.Duration         // no attempt starts before this time; never = no pause
-	votedForOther      bool                  // another candidate has had a vote since the last switch
-	long               bool                  // the pause follows a failed attempt, not a lost election
-	told               time.Duration         // the pauseUntil that was last logged
-	shortened          int                   // how often a newly eligible server has shortened a pause
-	enough             bool                  // min-good-replicas was met at the last evaluation
-	restorable         bool                  // the master itself was the server to promote at the last evaluation
-	spared             int                   // attempts aborted since sparedAt because the master recovered
-	sparedAt           time.Duration         // the first of those aborts; never = none
-	withheldAt         time.Duration         // when the vote lock last refused a gosentinel peer; 0 = never
-	failed             map[quorum.RunID]bool // candidates whose attempt failed; they rank last
-	startAt            time.Duration         // the planned start of the next attempt; farAway = none
-	awaitsVoteRequests bool                  // the master is in Core.awaitingVoteRequests
+	attempts            int                   // started in this outage
+	lastAttempt         time.Duration         // the start of the latest attempt; never = none
+	hasNoProspect       bool                  // no server could be promoted at the last evaluation
+	prospectChangedAt   time.Duration         // when that last changed; never = it has not
+	hurried             int                   // consecutive attempts that closely followed the previous one
+	lost                int                   // consecutive lost elections, which lengthen the backoff
+	expired             int                   // elections that timed out in this outage
+	pauseUntil          time.Duration         // no attempt starts before this time; never = no pause
+	votedForOther       bool                  // another candidate has had a vote since the last switch
+	pauseAfterFailure   bool                  // the pause follows a failed attempt, not a lost election
+	loggedPauseUntil    time.Duration         // the pauseUntil that was last logged
+	shortened           int                   // how often a newly eligible server has shortened a pause
+	hadEnoughReplicas   bool                  // min-good-replicas was met at the last evaluation
+	wasMasterRestorable bool                  // the master itself was the server to promote at the last evaluation
+	recoveryAborts      int                   // attempts aborted since recoveryAbortsSince because the master recovered
+	recoveryAbortsSince time.Duration         // the first of those aborts; never = none
+	withheldAt          time.Duration         // when the vote lock last refused a gosentinel peer; 0 = never
+	failed              map[quorum.RunID]bool // candidates whose attempt failed; they rank last
+	startAt             time.Duration         // the planned start of the next attempt; farAway = none
+	awaitsVoteRequests  bool                  // the master is in Core.awaitingVoteRequests
 }
 
 // candidacy is the part of a failover that its election records.
@@ -44,27 +44,29 @@ type candidacy struct {
 }
 
 func (e *election) reset() {
-	*e = election{lastAttempt: never, pauseUntil: never, told: never, startAt: farAway, changedAt: never, sparedAt: never}
+	*e = election{lastAttempt: never, pauseUntil: never, loggedPauseUntil: never, startAt: farAway, prospectChangedAt: never, recoveryAbortsSince: never}
 }
 
-// outageOver clears the attempt counters and the pause, so that the next outage starts without a backoff.
-func (e *election) outageOver() {
-	e.attempts, e.lost, e.expired, e.pauseUntil, e.long = 0, 0, 0, never, false
+// resetBackoff clears the attempt counters and the pause, so that the next outage starts without a backoff.
+func (e *election) resetBackoff() {
+	e.attempts, e.lost, e.expired, e.pauseUntil, e.pauseAfterFailure = 0, 0, 0, never, false
 }
 
 // noteRecovery counts an attempt that was aborted because the master responded again. Such aborts are limited per
 // period, so that a flapping master is failed over eventually.
 func (c *Core) noteRecovery(m *master) {
 	e := &m.election
-	if c.now.Mono > e.sparedAt+m.timing(c).AttemptGap() {
-		e.spared, e.sparedAt = 0, c.now.Mono
+	if c.now.Mono > e.recoveryAbortsSince+m.timing(c).AttemptGap() {
+		e.recoveryAborts, e.recoveryAbortsSince = 0, c.now.Mono
 	}
-	e.spared++
-	e.outageOver()
+	e.recoveryAborts++
+	e.resetBackoff()
 }
 
 // pauseBriefly delays the next election without the backoff that follows a failed attempt.
-func (e *election) pauseBriefly(until time.Duration) { e.pauseUntil, e.long = until, false }
+func (e *election) pauseBriefly(until time.Duration) {
+	e.pauseUntil, e.pauseAfterFailure = until, false
+}
 
 func (e *election) noteWon() { e.lost = 0 }
 
@@ -106,23 +108,23 @@ func (c *Core) stepElection(m *master) {
 	e := &m.election
 	switch m.failover.state {
 	case stateNone:
-		kind := automatic
+		kind := kindAutomatic
 		switch {
 		// In ODOWN, an ordinary failover also ends a dispute, because its epoch is above the disputed one.
 		case m.odown:
 		// The master has moved, or is stuck in a switchover, without an election.
-		case c.followSince(m) != never, c.stuckSince(m) != never, m.cutOverSince() != never:
-			if !m.ofCluster() {
-				kind = ofHandover
+		case c.adoptSuccessorSince(m) != never, c.switchoverStuckSince(m) != never, m.cutOverSince() != never:
+			if !m.belongsToCluster() {
+				kind = kindAdoption
 			}
 		// The master is up, but a new epoch must confirm it or change its synchronous record.
-		case m.disputed != never, c.unconfirmed(m), m.sync.changeNeeded:
-			kind = ofDispute
+		case m.disputedSince != never, c.needsConfirmingElection(m), m.sync.changeNeeded:
+			kind = kindDispute
 		}
 		c.reportHold(m)
 		e.startAt = c.planElection(m)
 		if e.startAt <= c.now.Mono {
-			c.start(m, kind)
+			c.startAttempt(m, kind)
 		}
 	case stateWaitStart:
 		c.countVotes(m)
@@ -148,64 +150,64 @@ func (c *Core) warnIfOutOfEpochs(m *master) bool {
 	if c.lastEpoch(m) < quorum.MaxEpoch {
 		return false
 	}
-	if !c.toldEpochs {
-		c.toldEpochs = true
+	if !c.exhaustionLogged {
+		c.exhaustionLogged = true
 		c.logLine(event.LevelWarning, "The current epoch is at its maximum, so NO FAILOVER is possible. Stop all Sentinels, "+
 			"set current-epoch, config-epoch and leader-epoch to the same small values in each configuration file, and restart them")
 	}
 	return true
 }
 
-// hasOriginal reports whether a connected peer that can vote is a Redis Sentinel. After voting for this Sentinel, such
+// hasRedisSentinelPeer reports whether a connected peer that can vote is a Redis Sentinel. After voting for this Sentinel, such
 // a peer starts no failover for two failover timeouts, so attempts that are likely to fail must leave it room.
 //
 // Rule: E-14, E-58.
-func (m *master) hasOriginal() bool {
+func (m *master) hasRedisSentinelPeer() bool {
 	return slices.ContainsFunc(m.peers, func(p *peer) bool { return !p.link.isGosentinel && p.connected() && p.canVote() })
 }
 
-// tellPause logs the pause after a failed attempt, once per pause and in Redis Sentinel's words.
+// logPause logs the pause after a failed attempt, once per pause and in Redis Sentinel's words.
 //
 // Rule: B-701.
-func (c *Core) tellPause(m *master) {
+func (c *Core) logPause(m *master) {
 	e := &m.election
-	if !e.long || e.pauseUntil <= c.now.Mono || e.told == e.pauseUntil {
+	if !e.pauseAfterFailure || e.pauseUntil <= c.now.Mono || e.loggedPauseUntil == e.pauseUntil {
 		return
 	}
-	e.told = e.pauseUntil
+	e.loggedPauseUntil = e.pauseUntil
 	until := time.UnixMilli(c.now.Wall + (e.pauseUntil - c.now.Mono).Milliseconds()).In(time.FixedZone("", c.now.Zone))
 	c.logLine(event.LevelNotice, "Next failover delay: I will not start a failover before "+until.Format(time.ANSIC))
 }
 
-// usable counts the Sentinels that are up and can vote, including this one.
+// usableSentinels counts the Sentinels that are up and can vote, including this one.
 //
 // Rule: B-622, E-6.
-func (c *Core) usable(m *master) int { return 1 + m.countPeersThat((*peer).canVote) }
+func (c *Core) usableSentinels(m *master) int { return 1 + m.countPeersThat((*peer).canVote) }
 
 // canVote reports whether p is not SDOWN and its replies count as its own.
-func (p *peer) canVote() bool { return !p.sdown && !p.mute() }
+func (p *peer) canVote() bool { return !p.sdown && !p.isDisplaced() }
 
 // rank counts the peers that start an election before this Sentinel. Starting one slot apart avoids split votes.
 //
 // Rule: E-12, E-13.
 func (c *Core) rank(m *master) int {
 	rank := 0
-	for range c.better(m) {
+	for range c.higherRankedPeers(m) {
 		rank++
 	}
 	return rank
 }
 
-// better returns the peers that start an election before this Sentinel. Sentinels whose last attempt failed go after
+// higherRankedPeers returns the peers that start an election before this Sentinel. Sentinels whose last attempt failed go after
 // all others, so that one that cannot succeed does not block the rest. Within each group, the lower run ID goes first.
-func (c *Core) better(m *master) iter.Seq[*peer] {
+func (c *Core) higherRankedPeers(m *master) iter.Seq[*peer] {
 	selfFailed := m.election.failed[c.self()]
 	return func(yield func(*peer) bool) {
 		for _, p := range m.peers {
-			if !p.link.isGosentinel || p.mute() {
+			if !p.link.isGosentinel || p.isDisplaced() {
 				continue // Redis Sentinel has no rank, and a peer without a vote has none either
 			}
-			if !c.attentive(p) || p.saysUp(c) || p.wentSilentWithMaster() {
+			if !c.isResponsivePeer(p) || p.reportsUp(c) || p.timedOutWithMaster() {
 				continue // it is unlikely to start an election, so waiting for it would only lose time
 			}
 			first := p.runID < c.myID
@@ -219,14 +221,14 @@ func (c *Core) better(m *master) iter.Seq[*peer] {
 	}
 }
 
-// attentive reports whether p is connected and has no PING outstanding for over two ping periods. This detects an
+// isResponsivePeer reports whether p is connected and has no PING outstanding for over two ping periods. This detects an
 // unresponsive peer well before SDOWN, so that elections do not wait for its slot.
-func (c *Core) attentive(p *peer) bool {
+func (c *Core) isResponsivePeer(p *peer) bool {
 	l := p.link
 	if !p.connected() {
 		return false
 	}
-	return !l.waits || c.now.Mono-l.pendingSince <= 2*l.pingPeriod(c)
+	return !l.isPingPending || c.now.Mono-l.pendingSince <= 2*l.pingPeriod(c)
 }
 
 // slowWrite is the duration of a disk write above which this Sentinel starts elections one slot later, so that a peer
@@ -238,26 +240,26 @@ const slowWrite = 250 * time.Millisecond
 func (c *Core) slot(m *master) time.Duration {
 	slowestRTT := time.Duration(0)
 	for _, p := range m.peers {
-		if p.link.isGosentinel && !p.mute() && c.attentive(p) {
+		if p.link.isGosentinel && !p.isDisplaced() && c.isResponsivePeer(p) {
 			slowestRTT = max(slowestRTT, p.link.rtt)
 		}
 	}
 	return quorum.Slot(slowestRTT)
 }
 
-// start begins a failover attempt in a new epoch, votes for this Sentinel and requests the peers' votes.
+// startAttempt begins a failover attempt in a new epoch, votes for this Sentinel and requests the peers' votes.
 //
 // Rule: E-15, B-701.
-func (c *Core) start(m *master, kind failoverKind) {
+func (c *Core) startAttempt(m *master, kind failoverKind) {
 	e := &m.election
 	invariant.That(m.failover.state == stateNone, "B-701", "starting a failover of %s while another is in state %s", m.name, m.failover.state)
 	invariant.That(kind.isManual() || !c.tilt && !c.disk.Blocking, "E-10", "starting a failover of %s during TILT or a stalled disk write", m.name)
-	c.endRest(m)
+	c.endRepointing(m)
 	// Unfinished work of the previous failover belongs to its epoch, so none of its commands may be sent in the new
 	// one.
 	epoch := c.advanceEpoch(m)
 	invariant.That(epoch > m.configEpoch, "E-60", "starting a failover of %s in epoch %d, but its config epoch is %d", m.name, epoch, m.configEpoch)
-	c.changeMaster(m)
+	c.markMasterChanged(m)
 	e.attempts++
 	if quorum.Hurried(c.now.Mono-e.lastAttempt, e.hurried) {
 		e.hurried++
@@ -270,17 +272,17 @@ func (c *Core) start(m *master, kind failoverKind) {
 		c.snapshotFollowers(m)
 	}
 	m.failover.begin(kind, epoch, c.now.Mono)
-	c.sayEpoch(event.NewEpoch, epoch, m)
+	c.publishEpoch(event.NewEpoch, epoch, m)
 	c.event(event.TryFailover, &m.instance, "")
-	c.standForVotes(m)
+	c.openElection(m)
 }
 
-// standForVotes casts this Sentinel's own vote in the failover epoch, and makes the vote requests due.
-func (c *Core) standForVotes(m *master) {
+// openElection casts this Sentinel's own vote in the failover epoch, and makes the vote requests due.
+func (c *Core) openElection(m *master) {
 	f := &m.failover
 	invariant.That(f.state == stateWaitStart, "E-15", "requesting votes for %s in state %s", m.name, f.state)
 	m.ballot.CastSelf(c.now.Mono, f.epoch, c.self())
-	c.changeMaster(m)
+	c.markMasterChanged(m)
 	// The requests are sent while the vote is being saved. Only the count waits for the write.
 	f.voteSeq = c.seq
 	c.recordVote(m, c.self(), f.epoch)
@@ -294,7 +296,7 @@ func (c *Core) standForVotes(m *master) {
 	// During discovery, Sentinels that only peers know are voters too. A majority of the known ones may not be a
 	// majority.
 	if c.discovering(m) {
-		reported, _ := c.census(m)
+		reported, _ := c.takeCensus(m)
 		f.voters = max(f.voters, reported)
 	}
 	c.awaitWrite(m)
@@ -302,8 +304,8 @@ func (c *Core) standForVotes(m *master) {
 	c.touch(&m.node)
 }
 
-// waiting is a master that must be evaluated again when the disk write seq has finished.
-type waiting struct {
+// writeWaiter is a master that must be evaluated again when the disk write seq has finished.
+type writeWaiter struct {
 	seq   Seq
 	m     *master
 	epoch quorum.Epoch // the epoch of its last vote when the write was requested
@@ -318,13 +320,13 @@ func (c *Core) ownVoteCounts(m *master) bool {
 	return m.failover.voteSeq <= c.durableSeq && c.now.Mono >= c.leasedUntil(m)
 }
 
-// voters returns the state of each peer's vote, as the input of quorum.Count.
-func (c *Core) voters(m *master) []quorum.Voter {
+// voteStates returns the state of each peer's vote, as the input of quorum.Count.
+func (c *Core) voteStates(m *master) []quorum.Voter {
 	voters := make([]quorum.Voter, 0, len(m.peers))
 	for _, p := range m.peers {
-		v := quorum.Voter{Reply: p.voteReply.kind, Connected: p.connected() && !p.mute()}
-		if p.voteReply.asked != never {
-			v.Silence = c.now.Mono - p.voteReply.asked
+		v := quorum.Voter{Reply: p.voteReply.kind, Connected: p.connected() && !p.isDisplaced()}
+		if p.voteReply.oldestRequestAt != never {
+			v.Silence = c.now.Mono - p.voteReply.oldestRequestAt
 		}
 		if p.voteReply.kind == quorum.VoteWithheld {
 			v.WithheldFor = c.now.Mono - p.voteReply.withheldSince
@@ -344,24 +346,24 @@ func (m *master) raiseVoterCount() {
 	}
 }
 
-// need returns the number of votes that this attempt needs. It uses the most voters known at any time during the
+// votesNeeded returns the number of votes that this attempt needs. It uses the most voters known at any time during the
 // attempt, so that removing a peer cannot lower the majority.
 //
 // Rule: E-18, S-4.
-func (m *master) need() int {
+func (m *master) votesNeeded() int {
 	return quorum.Need(max(m.failover.voters, m.voters()), m.options.Quorum)
 }
 
-// votes counts the votes for this Sentinel in this attempt, including its own.
+// votesGranted counts the votes for this Sentinel in this attempt, including its own.
 //
 // Rule: E-31.
-func (m *master) votes() int {
+func (m *master) votesGranted() int {
 	return 1 + m.countPeersThat(func(p *peer) bool { return p.voteReply.kind == quorum.VoteGranted })
 }
 
-// grace returns how long a peer may leave a vote request unanswered in a contested election before its vote is written
+// voteGrace returns how long a peer may leave a vote request unanswered in a contested election before its vote is written
 // off.
-func (c *Core) grace(m *master) time.Duration {
+func (c *Core) voteGrace(m *master) time.Duration {
 	slowestRTT := time.Duration(0)
 	for _, p := range m.peers {
 		slowestRTT = max(slowestRTT, p.link.rtt)
@@ -375,26 +377,26 @@ func (c *Core) grace(m *master) time.Duration {
 // Rule: E-31, E-33, E-34, B-710, S-4.
 func (c *Core) countVotes(m *master) {
 	f := &m.failover
-	outcome := quorum.Count(m.need(), c.ownVoteCounts(m), c.voters(m), c.grace(m))
+	outcome := quorum.Count(m.votesNeeded(), c.ownVoteCounts(m), c.voteStates(m), c.voteGrace(m))
 	// A manual failover has no time limit, because the operator wants it even if the master is up.
 	over := c.now.Mono >= c.electionEnd(m)
 	if outcome == quorum.Won && (!over || !f.kind.hasTimeLimit()) {
-		c.elected(m)
+		c.becomeLeader(m)
 		return
 	}
 	if f.kind.isManual() {
-		c.countManual(m)
+		c.decideManualElection(m)
 		return
 	}
 	switch {
 	case outcome == quorum.Lost:
-		c.lostElection(m)
+		c.endLostElection(m)
 	case over && outcome == quorum.Won:
-		c.outOfTime(m)
+		c.abortForExpiredVotes(m)
 	case over:
 		c.counts.ElectionsExpired++
 		c.event(event.FailoverAbortNotElected, &m.instance, "")
-		c.attemptFailed(m, m.timing(c).ExpiredPause(m.election.expired, m.hasOriginal()))
+		c.endFailedAttempt(m, m.timing(c).ExpiredPause(m.election.expired, m.hasRedisSentinelPeer()))
 		m.election.expired++
 	}
 }
@@ -407,14 +409,14 @@ func (c *Core) electionEnd(m *master) time.Duration {
 // countDue returns the next time at which the outcome can change without an input: the election or the last lease
 // ends, or an unanswered or withheld vote is written off.
 func (c *Core) countDue(m *master) time.Duration {
-	due := c.nextOf(c.electionEnd(m), c.leasedUntil(m))
-	grace := c.grace(m)
+	due := c.earliestFuture(c.electionEnd(m), c.leasedUntil(m))
+	grace := c.voteGrace(m)
 	for _, p := range m.peers {
 		switch v := &p.voteReply; {
-		case v.kind == quorum.NoReply && v.asked != never:
-			due = min(due, c.nextOf(v.asked+grace+1))
+		case v.kind == quorum.NoReply && v.oldestRequestAt != never:
+			due = min(due, c.earliestFuture(v.oldestRequestAt+grace+1))
 		case v.kind == quorum.VoteWithheld:
-			due = min(due, c.nextOf(v.withheldSince+quorum.WithheldMax+1))
+			due = min(due, c.earliestFuture(v.withheldSince+quorum.WithheldMax+1))
 		}
 	}
 	if m.failover.kind.isManual() {
@@ -423,10 +425,10 @@ func (c *Core) countDue(m *master) time.Duration {
 	return due
 }
 
-// lostElection ends an attempt that cannot be won. The random backoff keeps rivals from splitting the votes again.
+// endLostElection ends an attempt that cannot be won. The random backoff keeps rivals from splitting the votes again.
 //
 // Rule: E-37.
-func (c *Core) lostElection(m *master) {
+func (c *Core) endLostElection(m *master) {
 	invariant.That(m.failover.state == stateWaitStart, "E-37", "lost an election for %s in state %s", m.name, m.failover.state)
 	c.counts.ElectionsLost++
 	isWithheld := slices.ContainsFunc(m.peers, func(p *peer) bool { return p.voteReply.kind == quorum.VoteWithheld })
@@ -435,32 +437,32 @@ func (c *Core) lostElection(m *master) {
 	e := &m.election
 	e.lost++
 	// This pause is too short to be logged or shortened.
-	e.long = false
+	e.pauseAfterFailure = false
 	e.pauseUntil = c.now.Mono + m.timing(c).BackOff(e.lost, c.slot(m), isWithheld, c.rng.Duration)
 }
 
-// attemptFailed ends an attempt that timed out or could not promote a server. This Sentinel then pauses and ranks
+// endFailedAttempt ends an attempt that timed out or could not promote a server. This Sentinel then pauses and ranks
 // last, so that its peers get a turn. Clusters and synchronous groups limit the pause, because they can retry sooner.
 //
 // Rule: E-58, B-702.
-func (c *Core) attemptFailed(m *master, pause time.Duration) {
+func (c *Core) endFailedAttempt(m *master, pause time.Duration) {
 	c.endAttempt(m)
 	e := &m.election
 	c.markFailed(m, c.self())
 	if m.shard != nil {
-		pause = min(pause, c.orderPause(m.shard.of))
+		pause = min(pause, c.shardRetryPause(m.shard.of))
 	}
 	if m.wantsSync() {
 		pause = min(pause, syncRetry)
 		m.sync.postponeRetry(c.now.Mono)
 	}
-	e.pauseUntil, e.long = c.now.Mono+pause, true
+	e.pauseUntil, e.pauseAfterFailure = c.now.Mono+pause, true
 	// This is the baseline for shortenPause. The servers that are eligible now did not help, so only a change counts.
 	d := c.decision(m)
 	for k, r := range m.replicas {
-		r.eligible = d.eligible(k)
+		r.wasEligible = d.eligible(k)
 	}
-	e.enough, e.restorable = c.enoughGood(m), d.chosen() == &m.instance
+	e.hadEnoughReplicas, e.wasMasterRestorable = c.hasEnoughGoodReplicas(m), d.chosen() == &m.instance
 }
 
 // shortenPause ends the pause after a failed attempt early if a retry may now succeed: a server has become eligible,
@@ -470,18 +472,18 @@ func (c *Core) attemptFailed(m *master, pause time.Duration) {
 // Rule: E-58.
 func (c *Core) shortenPause(m *master) {
 	e := &m.election
-	if !e.long || e.pauseUntil <= c.now.Mono {
+	if !e.pauseAfterFailure || e.pauseUntil <= c.now.Mono {
 		return
 	}
-	enough, d := c.enoughGood(m), c.decision(m)
+	enough, d := c.hasEnoughGoodReplicas(m), c.decision(m)
 	restorable := d.chosen() == &m.instance
-	hasImproved := enough && !e.enough || restorable && !e.restorable
-	e.enough, e.restorable = enough, restorable
+	hasImproved := enough && !e.hadEnoughReplicas || restorable && !e.wasMasterRestorable
+	e.hadEnoughReplicas, e.wasMasterRestorable = enough, restorable
 	// The loop updates every replica, so that each change shortens the pause only once.
 	for k, r := range m.replicas {
 		isEligible := d.eligible(k)
-		hasImproved = hasImproved || isEligible && !r.eligible
-		r.eligible = isEligible
+		hasImproved = hasImproved || isEligible && !r.wasEligible
+		r.wasEligible = isEligible
 	}
 	if hasImproved {
 		e.pauseUntil = min(e.pauseUntil, c.now.Mono+time.Second<<min(e.shortened, 10))

@@ -21,7 +21,7 @@ func (m *master) peersBusy() bool {
 	busy, ready := 0, 1
 	for _, p := range m.peers {
 		switch {
-		case !p.connected() || p.mute():
+		case !p.connected() || p.isDisplaced():
 		case p.link.cmd.pending.elections >= quorum.MaxUnansweredElections:
 			busy++
 		default:
@@ -44,7 +44,7 @@ func (c *Core) admitElection() bool {
 	if !a.roomFreed {
 		return false
 	}
-	a.queue = slices.DeleteFunc(a.queue, func(m *master) bool { return m.node.entry().gone })
+	a.queue = slices.DeleteFunc(a.queue, func(m *master) bool { return m.node.entry().isDropped })
 	if len(a.queue) == 0 {
 		a.roomFreed = false
 		return false

@@ -13,13 +13,13 @@ import (
 // run and a disk write, and any client that may publish could announce thousands of epochs per second.
 const epochEvery = time.Second
 
-// heardEpoch is the highest current epoch that hellos have announced. It is adopted at most once per epochEvery,
+// announcedEpoch is the highest current epoch that hellos have announced. It is adopted at most once per epochEvery,
 // unless a new configuration or an election needs it immediately. It implements node, so the core runs a postponed
 // adoption when it is due.
 //
 // Rule: B-431, S-5.
-type heardEpoch struct {
-	place
+type announcedEpoch struct {
+	scheduleEntry
 	epoch quorum.Epoch
 	by    *master       // the master that the hello was about
 	next  time.Duration // the earliest time of the next adoption
@@ -27,51 +27,51 @@ type heardEpoch struct {
 
 // epochState is the current epoch and what has been received and logged about it.
 type epochState struct {
-	epoch quorum.Epoch // current_epoch
-	heard heardEpoch
-	// toldEpochs says that the exhaustion of epochs has been logged.
-	toldEpochs bool
+	epoch            quorum.Epoch // current_epoch
+	highestAnnounced announcedEpoch
+	// exhaustionLogged says that the exhaustion of epochs has been logged.
+	exhaustionLogged bool
 }
 
-func (h *heardEpoch) act(c *Core) {
+func (h *announcedEpoch) act(c *Core) {
 	if h.due(c) <= c.now.Mono {
-		c.adoptHeard()
+		c.adoptAnnouncedEpoch()
 	}
 }
 
-func (h *heardEpoch) due(c *Core) time.Duration {
+func (h *announcedEpoch) due(c *Core) time.Duration {
 	if h.epoch <= c.epoch {
 		return farAway
 	}
 	return h.next
 }
 
-// hearEpoch records the current epoch of a hello about m, and adopts it now or when the rate limit allows.
+// noteAnnouncedEpoch records the current epoch of a hello about m, and adopts it now or when the rate limit allows.
 //
 // Rule: B-431.
-func (c *Core) hearEpoch(e quorum.Epoch, m *master) {
-	h := &c.heard
+func (c *Core) noteAnnouncedEpoch(e quorum.Epoch, m *master) {
+	h := &c.highestAnnounced
 	if e <= c.epoch || e <= h.epoch {
 		return
 	}
 	h.epoch, h.by = e, m
 	if h.next <= c.now.Mono {
-		c.adoptHeard() // +new-epoch precedes the events of the hello's configuration
+		c.adoptAnnouncedEpoch() // +new-epoch precedes the events of the hello's configuration
 		return
 	}
 	c.touch(h)
 }
 
-// adoptHeard adopts the highest epoch that hellos have announced, regardless of the rate limit.
-func (c *Core) adoptHeard() {
-	h := &c.heard
+// adoptAnnouncedEpoch adopts the highest epoch that hellos have announced, regardless of the rate limit.
+func (c *Core) adoptAnnouncedEpoch() {
+	h := &c.highestAnnounced
 	if h.epoch <= c.epoch {
 		return
 	}
 	// The limit restarts even if a new configuration has forced this adoption.
 	h.next = c.now.Mono + epochEvery
 	m := h.by
-	if m.gone {
+	if m.isDropped {
 		m = nil // the master was removed, so its notification script must not run
 	}
 	c.adoptEpoch(h.epoch, m)
@@ -86,14 +86,14 @@ func (c *Core) adoptEpoch(e quorum.Epoch, m *master) {
 		return
 	}
 	c.epoch = e
-	c.change()
-	c.sayEpoch(event.NewEpochHeard, e, m)
+	c.markChanged()
+	c.publishEpoch(event.NewEpochHeard, e, m)
 }
 
 // lastEpoch returns the highest epoch that a new election for m must exceed. It includes the last vote, because a
 // manually edited file may have a vote above its current epoch.
 func (c *Core) lastEpoch(m *master) quorum.Epoch {
-	return max(c.epoch, c.heard.epoch, m.ballot.Epoch)
+	return max(c.epoch, c.highestAnnounced.epoch, m.ballot.Epoch)
 }
 
 // advanceEpoch raises the current epoch above every known one, and returns it for this Sentinel's next attempt.
@@ -107,19 +107,19 @@ func (c *Core) advanceEpoch(m *master) quorum.Epoch {
 	return next
 }
 
-// newConfiguration sets m's config epoch, for a new address or to confirm the present one. Call it before any effect
+// setConfigEpoch sets m's config epoch, for a new address or to confirm the present one. Call it before any effect
 // that reveals the configuration, so that the effect waits for the disk write.
 //
 // Rule: E-60, S-5.
-func (c *Core) newConfiguration(m *master, epoch quorum.Epoch) {
+func (c *Core) setConfigEpoch(m *master, epoch quorum.Epoch) {
 	invariant.That(epoch > m.configEpoch, "E-60", "new config epoch of %s is %d, not above the previous %d", m.name, epoch, m.configEpoch)
 	invariant.That(epoch <= c.epoch, "S-5", "new config epoch of %s is %d, above the current epoch %d", m.name, epoch, c.epoch)
 	m.configEpoch = epoch
 	m.confirmAddr()
 	if m.wantsSync() {
-		c.syncChanged(m)
+		c.rescheduleAfterSyncChange(m)
 	}
-	c.changeMaster(m)
+	c.markMasterChanged(m)
 }
 
 // loadEpochs restores the config epoch and the last vote from the state file.

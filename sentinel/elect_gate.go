@@ -27,10 +27,10 @@ type replyGate struct {
 // Rule: B-331, E-20, L-6.
 func (c *Core) answerVoteRequest(v voteRequest) {
 	m := v.of
-	c.vote(m, v.epoch, quorum.RunID(v.candidate))
+	c.decideVote(m, v.epoch, quorum.RunID(v.candidate))
 	opinion := peermsg.Opinion{IsDown: c.seesDown(m), Leader: m.ballot.Vote, Epoch: m.ballot.Epoch}
 	c.emit(Respond{ID: v.id, Value: opinion.Reply()})
-	p := m.asker(v.client, v.candidate)
+	p := m.queryingPeer(v.client, v.candidate)
 	// The peer's later requests are read only after this reply is sent, and one of them may be for a vote.
 	if p != nil && c.seq > c.durableSeq {
 		if p.link.voteReplyGate <= c.durableSeq {

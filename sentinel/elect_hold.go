@@ -48,7 +48,7 @@ func (c *Core) whyShardWaits(m *master) refusal.Reason {
 	if !slices.ContainsFunc(m.replicas, func(r *replica) bool { return !r.sdown }) {
 		return refusal.ShardWithoutReplica{}
 	}
-	return refusal.Quote(c.decide(m).Because)
+	return refusal.Quote(c.shardDecision(m).Because)
 }
 
 // limitedUntil returns when failover-limit allows the next switch of m, or never if too few switches have occurred.
@@ -59,7 +59,7 @@ func (c *Core) limitedUntil(m *master) time.Duration {
 	if limit.Most == 0 || len(m.switches) < limit.Most {
 		return never
 	}
-	return m.switches[len(m.switches)-limit.Most] + span(limit.Within)
+	return m.switches[len(m.switches)-limit.Most] + capDuration(limit.Within)
 }
 
 // noteSwitch counts a change of m's address toward failover-limit, unless this Sentinel has led it as a failback.
@@ -99,9 +99,9 @@ func (c *Core) streamingUntil(m *master) time.Duration {
 	}
 	d, anyEligible := c.decision(m), false
 	for k, r := range m.replicas {
-		awaitsInfo := !r.sdown && r.connected() && !c.fresh(m, r)
-		if awaitsInfo && c.now.Mono < m.odownSince+selectSome {
-			return m.odownSince + selectSome // a short wait for the INFO that shows whether it streams
+		awaitsInfo := !r.sdown && r.connected() && !c.hasFreshInfo(m, r)
+		if awaitsInfo && c.now.Mono < m.odownSince+otherReplicasWait {
+			return m.odownSince + otherReplicasWait // a short wait for the INFO that shows whether it streams
 		}
 		if !d.eligible(k) {
 			continue
@@ -114,7 +114,7 @@ func (c *Core) streamingUntil(m *master) time.Duration {
 	if !anyEligible {
 		return never
 	}
-	return m.odownSince + span(m.options.HoldWhileStreaming)
+	return m.odownSince + capDuration(m.options.HoldWhileStreaming)
 }
 
 // acknowledge handles SENTINEL ACK. An operator's ACK clears the switches that count toward failover-limit and the
@@ -136,14 +136,14 @@ func (c *Core) acknowledge(in Request) {
 		return
 	}
 	if len(in.Args) > 3 && !isLocal(in) {
-		c.refuse(in.ID, "ERR syntax error")
+		c.replyError(in.ID, "ERR syntax error")
 		return
 	}
 	m.forgetSwitches()
 	c.acknowledgeLostWrites(m)
 	c.touch(&m.node)
 	w := &ackWaiter{id: in.ID}
-	c.forward(w, m, in, forwarding.Command{Kind: forwarding.Ack})
+	c.forwardToPeers(w, m, in, forwarding.Command{Kind: forwarding.Ack})
 	c.awaitAcks(w)
 }
 

@@ -7,7 +7,7 @@ import (
 )
 
 // This file collects the facts from which quorum.Candidacy schedules an election. Only planElection
-// and noteProgress change anything, so that explanations can use the same facts.
+// and recordProgress change anything, so that explanations can use the same facts.
 
 // planElection returns when this Sentinel starts an election for m, or farAway. If only an event can end the wait, it
 // registers m to be woken by that event.
@@ -27,7 +27,7 @@ func (c *Core) planElection(m *master) time.Duration {
 	facts := c.electionFacts(m, need)
 	waitsForServers := need.prospect == quorum.AwaitsBestCopy || need.prospect == quorum.AwaitsMembers
 	if mayReplace && !waitsForServers {
-		c.tellPause(m)
+		c.logPause(m)
 		if facts.PeersAudible == farAway {
 			c.awaitVoteRequests(m)
 		}
@@ -44,7 +44,7 @@ func (c *Core) schedule(m *master) quorum.Schedule {
 	return facts.Schedule()
 }
 
-// noteProgress updates the state that the schedule depends on: it shortens the pause, marks a candidate whose vote
+// recordProgress updates the state that the schedule depends on: it shortens the pause, marks a candidate whose vote
 // lock has ended without a result as failed, and records when the prospect changed.
 //
 // Rule: E-11, E-58.
@@ -56,8 +56,8 @@ func (c *Core) noteProgress(m *master, prospect quorum.Prospect) {
 		c.markFailed(m, m.ballot.Vote)
 	}
 	e, hopeless := &m.election, prospect != quorum.CanSucceed
-	if hopeless != e.hopeless {
-		e.hopeless, e.changedAt = hopeless, c.now.Mono
+	if hopeless != e.hasNoProspect {
+		e.hasNoProspect, e.prospectChangedAt = hopeless, c.now.Mono
 	}
 }
 
@@ -80,15 +80,15 @@ func (c *Core) electionNeed(m *master) electionNeed {
 	if m.odown && !c.onlyFollows(m) {
 		need.since, need.policyUntil = m.odownSince, c.heldUntil(m)
 	} else {
-		need.since = max(m.disputed, c.followSince(m), c.stuckSince(m), m.cutOverSince())
+		need.since = max(m.disputedSince, c.adoptSuccessorSince(m), c.switchoverStuckSince(m), m.cutOverSince())
 	}
-	if m.disputed != never {
-		need.policyUntil = max(need.policyUntil, m.maintained)
+	if m.disputedSince != never {
+		need.policyUntil = max(need.policyUntil, m.maintenanceUntil)
 	}
 	switch {
 	// The purpose stays ReplaceMaster.
 	case max(need.since, need.policyUntil) != never:
-	case c.unconfirmed(m):
+	case c.needsConfirmingElection(m):
 		need.purpose = quorum.KeepMaster
 	case c.syncChangeTime(m) != farAway:
 		need.purpose, need.since = quorum.KeepMaster, c.syncChangeTime(m)
@@ -103,7 +103,7 @@ func (c *Core) electionNeed(m *master) electionNeed {
 func (c *Core) prospect(m *master, purpose quorum.Purpose) (quorum.Prospect, time.Duration) {
 	needsNoReplica := purpose == quorum.KeepMaster && !m.synchronous()
 	switch {
-	case needsNoReplica || m.cutOverTarget() != nil || c.anyEligible(m):
+	case needsNoReplica || m.cutOverTarget() != nil || c.electionMaySucceed(m):
 		return quorum.CanSucceed, never
 	case m.synchronous():
 		return quorum.AwaitsMembers, never
@@ -115,16 +115,16 @@ func (c *Core) prospect(m *master, purpose quorum.Purpose) (quorum.Prospect, tim
 	return quorum.NoReplica, never
 }
 
-// unconfirmed reports whether a vote without a result keeps proxies from getting leases on a working master. This
+// needsConfirmingElection reports whether a vote without a result keeps proxies from getting leases on a working master. This
 // Sentinel cannot rule out that the candidate has promoted a replica, so an election in a later epoch must confirm the
 // master.
 //
 // Rule: P-28, G-37.
-func (c *Core) unconfirmed(m *master) bool {
-	wanted := m.leases != nil && c.now.Mono < m.leases.wanted+leaseWant
+func (c *Core) needsConfirmingElection(m *master) bool {
+	wanted := m.leases != nil && c.now.Mono < m.leases.requestedAt+leaseDemandWindow
 	// In synchronous mode, the vote also keeps replicas from being pointed to the master.
 	wanted = wanted || m.synchronous()
-	return wanted && !m.sdown && m.ballot.Unfinished(m.configEpoch) && !c.peerIsHandingOver(m)
+	return wanted && !m.sdown && m.ballot.Unfinished(m.configEpoch) && !c.foreignLeaderRunsSwitchover(m)
 }
 
 // voteLockEnd returns when the candidate that has this Sentinel's vote stops counting as active, or never if there is
@@ -133,7 +133,7 @@ func (c *Core) voteLockEnd(m *master) time.Duration {
 	if !m.ballot.Unfinished(m.configEpoch) || m.ballot.Vote == c.self() {
 		return never
 	}
-	return m.ballot.LockEnd(c.standing(m))
+	return m.ballot.LockEnd(c.voteStanding(m))
 }
 
 // electionFacts collects the input of quorum.Candidacy.Schedule, and changes nothing.
@@ -150,16 +150,16 @@ func (c *Core) electionFacts(m *master, need electionNeed) quorum.Candidacy {
 		VotedAt: m.ballot.CastAt(), VoteOpen: voteOpen, LockedUntil: c.voteLockEnd(m), WithheldAt: e.withheldAt,
 		VotedForRedisSentinel: voteOpen && candidate != nil && !candidate.link.isGosentinel,
 
-		Attempts: e.attempts, LastAttempt: e.lastAttempt, Hurried: e.hurried, PauseUntil: e.pauseUntil, PauseAfterFailure: e.long,
+		Attempts: e.attempts, LastAttempt: e.lastAttempt, Hurried: e.hurried, PauseUntil: e.pauseUntil, PauseAfterFailure: e.pauseAfterFailure,
 		InMinority: c.possibleVotes(m, hasProxies) < quorum.Need(m.voters(), m.options.Quorum), HasProxies: hasProxies,
 
-		Prospect: need.prospect, ProspectSince: e.changedAt, BestCopyDeadline: need.bestCopyDeadline,
+		Prospect: need.prospect, ProspectSince: e.prospectChangedAt, BestCopyDeadline: need.bestCopyDeadline,
 		Voters: m.voters(), SlowDisk: c.slowDisk, Slot: c.slot(m), PeersAudible: never, PeersBusy: m.peersBusy(),
 	}
-	if m.hasOriginal() {
+	if m.hasRedisSentinelPeer() {
 		facts.RedisSentinelLead = 2 * c.params.AskPeriod
 	}
-	for p := range c.better(m) {
+	for p := range c.higherRankedPeers(m) {
 		facts.Rank++
 		facts.PeersAudible = max(facts.PeersAudible, p.link.voteReplyGateOpened)
 		if p.link.voteReplyGate > c.durableSeq {
@@ -175,7 +175,7 @@ func (c *Core) electionFacts(m *master, need electionNeed) quorum.Candidacy {
 // Rule: E-16.
 func (c *Core) possibleVotes(m *master, hasProxies bool) int {
 	if !hasProxies || !m.sdown {
-		return c.usable(m)
+		return c.usableSentinels(m)
 	}
-	return 1 + m.countPeersThat(func(p *peer) bool { return p.canVote() && (p.answered || p.saysDown(c)) })
+	return 1 + m.countPeersThat(func(p *peer) bool { return p.canVote() && (p.repliedInOutage || p.reportsDown(c)) })
 }

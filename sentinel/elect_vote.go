@@ -8,10 +8,10 @@ import (
 	"gosentinel/sentinel/event"
 )
 
-// vote decides on a vote request and applies the consequences. The caller replies with the resulting ballot.
+// decideVote decides on a vote request and applies the consequences. The caller replies with the resulting ballot.
 //
 // Rule: E-20, G-81.
-func (c *Core) vote(m *master, epoch quorum.Epoch, candidate quorum.RunID) {
+func (c *Core) decideVote(m *master, epoch quorum.Epoch, candidate quorum.RunID) {
 	// One forged request must not use up all remaining epochs.
 	if quorum.Absurd(c.epoch, epoch) {
 		return
@@ -27,8 +27,8 @@ func (c *Core) vote(m *master, epoch quorum.Epoch, candidate quorum.RunID) {
 	if c.maintenanceRefusesVote(m, p) || !m.mayVoteUnderRecord(p, epoch) {
 		return
 	}
-	request := quorum.Ask{Epoch: epoch, Candidate: candidate, Known: p != nil && p.counts(), Original: p == nil || !p.link.isGosentinel}
-	verdict := m.ballot.Answer(c.now.Mono, request, c.standing(m))
+	request := quorum.Ask{Epoch: epoch, Candidate: candidate, Known: p != nil && p.countsAsVoter(), Original: p == nil || !p.link.isGosentinel}
+	verdict := m.ballot.Answer(c.now.Mono, request, c.voteStanding(m))
 	c.touch(&m.instance) // how often the master is polled depends on the vote
 	c.counts.Votes[verdict]++
 	switch verdict {
@@ -45,11 +45,11 @@ func (c *Core) vote(m *master, epoch quorum.Epoch, candidate quorum.RunID) {
 		}
 	case quorum.Cast:
 		invariant.That(epoch <= c.epoch, "S-5", "vote for %s in epoch %d, above the current epoch %d", m.name, epoch, c.epoch)
-		c.changeMaster(m)
+		c.markMasterChanged(m)
 		c.awaitWrite(m)
 		c.recordVote(m, candidate, epoch)
 		m.election.votedForOther = m.election.votedForOther || candidate != c.self()
-		c.yield(m, candidate)
+		c.yieldToCandidate(m, candidate)
 	}
 	c.touch(&m.node)
 }
@@ -60,14 +60,14 @@ func (c *Core) vote(m *master, epoch quorum.Epoch, candidate quorum.RunID) {
 // Rule: M-56.
 func (c *Core) recordVote(m *master, candidate quorum.RunID, epoch quorum.Epoch) {
 	m.confirmAddr()
-	c.sayVote(m, candidate, epoch)
+	c.publishVote(m, candidate, epoch)
 }
 
-// yield aborts this Sentinel's attempt after it has voted for another candidate, so that two leaders do not promote
+// yieldToCandidate aborts this Sentinel's attempt after it has voted for another candidate, so that two leaders do not promote
 // different replicas.
 //
 // Rule: E-20.7, E-42.
-func (c *Core) yield(m *master, candidate quorum.RunID) {
+func (c *Core) yieldToCandidate(m *master, candidate quorum.RunID) {
 	f := &m.failover
 	// After the selection, a replica may already be a master. Aborting would leave that promotion unannounced.
 	if candidate == c.self() || f.state == stateNone || f.state > stateSelectSlave {
@@ -78,16 +78,16 @@ func (c *Core) yield(m *master, candidate quorum.RunID) {
 	c.endAttempt(m)
 }
 
-// standing returns the facts that a vote for m depends on, other than the ballot.
+// voteStanding returns the facts that a vote for m depends on, other than the ballot.
 //
 // Rule: E-11, E-22.
-func (c *Core) standing(m *master) quorum.Standing {
+func (c *Core) voteStanding(m *master) quorum.Standing {
 	s := quorum.Standing{
 		Self: c.self(), Config: m.configEpoch, Timing: m.timing(c),
 		SelfLocked: c.selfLocked(m), Extension: c.lockExtension(m),
 	}
 	isRedisSentinel, rtt := true, time.Duration(0)
-	if p := m.findPeer(string(m.ballot.Vote)); p != nil && p.counts() {
+	if p := m.findPeer(string(m.ballot.Vote)); p != nil && p.countsAsVoter() {
 		isRedisSentinel, rtt = !p.link.isGosentinel, p.link.rtt
 		s.VotedKnown = true
 		s.VotedDead = p.dead()
@@ -102,7 +102,7 @@ func (c *Core) standing(m *master) quorum.Standing {
 //
 // Rule: E-11.
 func (p *peer) dead() bool {
-	return p.link.refusedAt != never && !p.connected() && p.asksAt < p.link.refusedAt
+	return p.link.refusedAt != never && !p.connected() && p.queryReceivedAt < p.link.refusedAt
 }
 
 // selfLocked reports whether this Sentinel refuses other candidates because of its own attempt. It does while its
@@ -113,12 +113,12 @@ func (c *Core) selfLocked(m *master) bool {
 	switch f := &m.failover; {
 	case f.state == stateNone || f.state >= stateReconfSlaves || m.ballot.Epoch != f.epoch:
 		return false
-	case f.state == stateWaitStart && f.want.isOwn():
+	case f.state == stateWaitStart && f.manualOptions.isOwn():
 		return false // a rival wants the same switchover, and may need this vote
 	case f.state == stateWaitStart:
 		return !c.disk.Blocking && !c.tilt // a candidate that cannot proceed must not block others
 	default:
-		hasFreshMajority := c.freshVotes(m) >= m.need()
+		hasFreshMajority := c.freshVotes(m) >= m.votesNeeded()
 		return hasFreshMajority && c.now.Mono < m.ballot.CastAt()+m.timing(c).Limit()+c.lockExtension(m)
 	}
 }

@@ -18,12 +18,12 @@ const maxPayload = 1023
 //
 // Rule: B-901, B-903.
 func (c *Core) event(t event.Type, i *instance, extra string) {
-	c.say(t, c.about(i, extra), i.of)
+	c.publishEvent(t, c.instanceEvent(i, extra), i.of)
 }
 
-// about builds the payload and the structured fields of an event about i.
-func (c *Core) about(i *instance, extra string) event.Event {
-	at := c.text(i.addr)
+// instanceEvent builds the payload and the structured fields of an event about i.
+func (c *Core) instanceEvent(i *instance, extra string) event.Event {
+	at := c.announcedEndpoint(i.addr)
 	e := event.Event{Payload: i.describe(c) + extra, Master: i.of.name, Kind: i.kind.String(), Instance: replication.Join(at.host, at.port)}
 	if i.kind == kindPeer {
 		e.RunID = i.name
@@ -31,32 +31,32 @@ func (c *Core) about(i *instance, extra string) event.Event {
 	return e
 }
 
-// sayEpoch publishes an event whose payload is an epoch.
-func (c *Core) sayEpoch(t event.Type, epoch quorum.Epoch, m *master) {
-	c.say(t, event.Event{Payload: strconv.FormatUint(uint64(epoch), 10), Epoch: uint64(epoch)}, m)
+// publishEpoch publishes an event whose payload is an epoch.
+func (c *Core) publishEpoch(t event.Type, epoch quorum.Epoch, m *master) {
+	c.publishEvent(t, event.Event{Payload: strconv.FormatUint(uint64(epoch), 10), Epoch: uint64(epoch)}, m)
 }
 
-// sayVote publishes this Sentinel's vote.
-func (c *Core) sayVote(m *master, candidate quorum.RunID, epoch quorum.Epoch) {
-	c.say(event.VoteForLeader, event.Event{
+// publishVote publishes this Sentinel's vote.
+func (c *Core) publishVote(m *master, candidate quorum.RunID, epoch quorum.Epoch) {
+	c.publishEvent(event.VoteForLeader, event.Event{
 		Payload: string(candidate) + " " + strconv.FormatUint(uint64(epoch), 10),
 		RunID:   string(candidate), Epoch: uint64(epoch),
 	}, m)
 }
 
-// sayAddress publishes an event with the old and the new address of m.
-func (c *Core) sayAddress(t event.Type, m *master, from, to endpointText) {
-	c.say(t, event.Event{
+// publishAddressChange publishes an event with the old and the new address of m.
+func (c *Core) publishAddressChange(t event.Type, m *master, from, to endpointText) {
+	c.publishEvent(t, event.Event{
 		Payload: fmt.Sprintf("%s %s %d %s %d", m.name, from.host, from.port, to.host, to.port),
 		Master:  m.name, Kind: kindMaster.String(), Instance: replication.Join(to.host, to.port),
 	}, m)
 }
 
-// say publishes an event of type t with the payload and fields of e. If m is not nil, the event also goes into its
+// publishEvent publishes an event of type t with the payload and fields of e. If m is not nil, the event also goes into its
 // outage report and, if it is a warning, to its notification script.
 //
 // Rule: B-901, B-920, E-40.
-func (c *Core) say(t event.Type, e event.Event, m *master) {
+func (c *Core) publishEvent(t event.Type, e event.Event, m *master) {
 	e.Name, e.Level, e.LogOnly = t.Name(), t.Level(), t.Level() == event.LevelDebug
 	e.Payload = e.Payload[:min(len(e.Payload), maxPayload)]
 	// An event waits for pending writes if it could reveal state that a crash would undo. One that reveals only
@@ -68,7 +68,7 @@ func (c *Core) say(t event.Type, e event.Event, m *master) {
 		c.emit(Emit{e})
 	}
 	if m != nil {
-		c.report(t, &e, m)
+		c.reportEvent(t, &e, m)
 	}
 	if e.Level == event.LevelWarning && m != nil && m.options.NotificationScript != "" {
 		c.notify(t, &e, m)
@@ -92,25 +92,25 @@ func (c *Core) logCoded(level event.Level, e event.Event, text string) {
 //
 // Rule: B-402, R-15.
 func (c *Core) publishView(m *master) {
-	c.emit(c.shown(m))
+	c.emit(c.viewEffect(m))
 	if m.view.seq <= c.durableSeq {
 		m.view.from = endpointText{} // the previous switch is durable, so clients have seen it
 	}
 	m.view.seq = c.requiredSeq
 }
 
-// publishHeardView is publishView for an address that a peer announces. It does not wait for this Sentinel's write,
+// publishPeerView is publishView for an address that a peer announces. It does not wait for this Sentinel's write,
 // because the peer has already saved the address.
 //
 // Rule: E-40.
-func (c *Core) publishHeardView(m *master) {
-	c.emitNow(c.shown(m))
+func (c *Core) publishPeerView(m *master) {
+	c.emitNow(c.viewEffect(m))
 	m.view = clientView{}
 }
 
-// shown returns the effect that gives clients the current address of m.
-func (c *Core) shown(m *master) Show {
-	addr := m.current()
+// viewEffect returns the effect that gives clients the current address of m.
+func (c *Core) viewEffect(m *master) Show {
+	addr := m.announcedAddr()
 	return Show{Master: m.name, Host: addr.Shown(c.announceHostnames), Port: addr.Port}
 }
 
@@ -120,13 +120,13 @@ type clientView struct {
 	from endpointText // the address before a switch that waits for that write; "" = none
 }
 
-// toldLast returns the last address that clients were given. While a switch by this Sentinel is still being saved,
+// addrKnownToClients returns the last address that clients were given. While a switch by this Sentinel is still being saved,
 // that is the address before the switch, and isSwitchPending is true.
-func (c *Core) toldLast(m *master) (last endpointText, isSwitchPending bool) {
+func (c *Core) addrKnownToClients(m *master) (last endpointText, isSwitchPending bool) {
 	if m.view.seq > c.durableSeq && m.view.from.host != "" {
 		return m.view.from, true
 	}
-	return c.text(m.addr), false
+	return c.announcedEndpoint(m.addr), false
 }
 
 // runReconfigScript queues m's client-reconfig-script, if it has one, with Redis Sentinel's arguments.
@@ -141,22 +141,22 @@ func (c *Core) runReconfigScript(m *master, role string, from, to endpointText) 
 
 func equalFold(a, b string) bool { return strings.EqualFold(a, b) }
 
-// saySwitchHeard publishes +switch-master for an address that a peer announces, and has therefore saved. The event
+// publishPeerSwitch publishes +switch-master for an address that a peer announces, and has therefore saved. The event
 // starts from the address that clients know, because they never saw an unsaved switch by this Sentinel.
 //
 // Rule: B-730, E-40.
-func (c *Core) saySwitchHeard(m *master, to endpointText) {
-	from, _ := c.toldLast(m)
-	c.sayAddress(event.SwitchMasterHeard, m, from, to)
+func (c *Core) publishPeerSwitch(m *master, to endpointText) {
+	from, _ := c.addrKnownToClients(m)
+	c.publishAddressChange(event.SwitchMasterHeard, m, from, to)
 }
 
-// recordAndSaySwitch publishes +switch-master once the switch is saved, and records the address that clients know
+// recordAndPublishSwitch publishes +switch-master once the switch is saved, and records the address that clients know
 // until then.
 //
 // Rule: B-730.
-func (c *Core) recordAndSaySwitch(m *master, from, to endpointText) {
+func (c *Core) recordAndPublishSwitch(m *master, from, to endpointText) {
 	// If an earlier switch is still unsaved too, clients know the address before that one.
-	m.view.from, _ = c.toldLast(m)
+	m.view.from, _ = c.addrKnownToClients(m)
 	m.view.seq = c.requiredSeq
-	c.sayAddress(event.SwitchMaster, m, from, to)
+	c.publishAddressChange(event.SwitchMaster, m, from, to)
 }

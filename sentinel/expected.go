@@ -21,7 +21,7 @@ import (
 type peerRoster struct {
 	reaches       []string // the run IDs that the peer does not see as SDOWN
 	isDenied      bool     // an ACL refused the request
-	askedAt       time.Duration
+	requestedAt   time.Duration
 	on, pendingOn LinkID // the connections of the last list and of the request in flight; 0 = none
 }
 
@@ -40,20 +40,20 @@ func (m *master) forgetAfter() time.Duration {
 	return cmp.Or(m.options.ForgetAfter, roster.DefaultForgetAfter)
 }
 
-// askPeerList requests p's peer list after each hello if expected-sentinels is set. A dead peer is removed only if no
+// requestRoster requests p's peer list after each hello if expected-sentinels is set. A dead peer is removed only if no
 // other Sentinel can still reach it.
-func (c *Core) askPeerList(p *peer) {
+func (c *Core) requestRoster(p *peer) {
 	cn := &p.link.cmd
-	if p.of.expectedSentinels() == 0 || !p.connected() || p.roster.pendingOn == cn.id || p.link.full() {
+	if p.of.expectedSentinels() == 0 || !p.connected() || p.roster.pendingOn == cn.id || p.link.isFull() {
 		return
 	}
 	p.roster.pendingOn = cn.id
-	c.sendNow(cn, pending{is: sendPeerList, inst: &p.instance}, []string{"SENTINEL", "SENTINELS", p.of.name})
+	c.sendNow(cn, pending{kind: sendRosterQuery, inst: &p.instance}, []string{"SENTINEL", "SENTINELS", p.of.name})
 }
 
-func (c *Core) peerListReply(p *peer, v resp.Value, askedAt time.Duration) {
+func (c *Core) rosterReply(p *peer, v resp.Value, askedAt time.Duration) {
 	list, isList := peermsg.ParseList(v)
-	p.roster = peerRoster{isDenied: v.Kind == resp.Error && strings.HasPrefix(v.Str, "NOPERM"), askedAt: askedAt}
+	p.roster = peerRoster{isDenied: v.Kind == resp.Error && strings.HasPrefix(v.Str, "NOPERM"), requestedAt: askedAt}
 	if !isList {
 		return
 	}
@@ -70,32 +70,32 @@ func (c *Core) peerListReply(p *peer, v resp.Value, askedAt time.Duration) {
 func (c *Core) rosterPeer(p *peer) roster.Peer {
 	now := c.now.Mono
 	facts := roster.Peer{
-		ID: p.runID, IsDisplaced: p.mute(), Reaches: p.roster.reaches,
+		ID: p.runID, IsDisplaced: p.isDisplaced(), Reaches: p.roster.reaches,
 		IsHealthy:      p.connected() && c.confirmsConfiguration(p),
-		HasCurrentList: p.roster.on == p.link.cmd.id && now-p.roster.askedAt <= roster.MaxListAge,
+		HasCurrentList: p.roster.on == p.link.cmd.id && now-p.roster.requestedAt <= roster.MaxListAge,
 	}
 	switch {
-	case p.mute():
-		facts.DeadFor = now - p.heardAt
+	case p.isDisplaced():
+		facts.DeadFor = now - p.helloReceivedAt
 	case p.sdown:
-		facts.DeadFor = now - max(p.heardAt, p.sdownSince)
+		facts.DeadFor = now - max(p.helloReceivedAt, p.sdownSince)
 	}
 	return facts
 }
 
-// doubtsCount reports whether expected-sentinels may be a typo: fewer Sentinels are known, and no majority of that
+// doubtsExpectedSentinels reports whether expected-sentinels may be a typo: fewer Sentinels are known, and no majority of that
 // number is reachable. Such a Sentinel reports only the known voters to proxies, so that the typo does not stop them.
 //
 // Rule: E-73.
-func (c *Core) doubtsCount(m *master) bool {
-	return m.knownVoters() < m.expectedSentinels() && c.usable(m) < quorum.Majority(m.expectedSentinels())
+func (c *Core) doubtsExpectedSentinels(m *master) bool {
+	return m.knownVoters() < m.expectedSentinels() && c.usableSentinels(m) < quorum.Majority(m.expectedSentinels())
 }
 
 // isReplacedPeer reports whether p is dead and the expected number of other Sentinels is healthy, so that p may be
 // removed. The master need not be up, because its failover may be waiting for the smaller majority.
 func (c *Core) isReplacedPeer(p *peer) bool {
 	m := p.of
-	if (!p.sdown && !p.mute()) || c.inMaintenance(m) {
+	if (!p.sdown && !p.isDisplaced()) || c.inMaintenance(m) {
 		return false
 	}
 	g := roster.Group{Expected: m.expectedSentinels(), ForgetAfter: m.forgetAfter()}
@@ -150,7 +150,7 @@ func (c *Core) loadFormerMasters(m *master) {
 		return
 	}
 	for _, e := range conf.AddressList(list).Endpoints() {
-		addr, ok := c.address(e.Host, e.Port)
+		addr, ok := c.addressOrLookup(e.Host, e.Port)
 		if ok && !addr.Same(m.addr) && m.findReplica(addr) == nil && len(m.replicas) < maxReplicas {
 			c.newReplica(m, addr).identity.markReused()
 		}
@@ -167,7 +167,7 @@ func (c *Core) mayForgetReplicas(m *master) bool {
 // isInSync reports whether r replicates from the master and keeps up.
 func (r *replica) isInSync() bool {
 	hasCurrentInfo := !r.sdown && r.reportedOnThisConnection()
-	return hasCurrentInfo && r.role == replication.Replica && r.info.LinkUp && !r.stray() && !r.of.lags(r)
+	return hasCurrentInfo && r.role == replication.Replica && r.info.LinkUp && !r.isStray() && !r.of.lags(r)
 }
 
 func (m *master) replicasInSync() (n int) {

@@ -37,27 +37,27 @@ func (c *Core) Explanation(name string) (status.Explanation, bool) {
 	}
 	e := explainer{c: c, m: m}
 	x := status.Explanation{
-		Master: name, Address: c.replicaName(m.current()), ConfigEpoch: uint64(m.configEpoch), CurrentEpoch: uint64(c.epoch),
+		Master: name, Address: c.replicaName(m.announcedAddr()), ConfigEpoch: uint64(m.configEpoch), CurrentEpoch: uint64(c.epoch),
 		Sentinel: c.myID, At: status.Moment(c.now.Wall), Sync: c.syncReport(m), ConnectionErrors: c.connectionErrors(m),
 		ServerProblems: c.serverProblems(m),
 		Supervised:     m.hasSupervisedServer(),
-		Group:          m.familyName(),
-		Deployment:     c.advised(m).Deployment,
+		Group:          m.clusterOrMasterName(),
+		Deployment:     c.adviceGroup(m).Deployment,
 	}
 	x.Verdict, x.Sentence = c.verdict(m)
 	x.Ready = x.Verdict == status.VerdictReady
-	x.Service = c.service(m, x.Ready)
+	x.Service = c.serviceFacts(m, x.Ready)
 	if best := c.decision(m).chosen(); best != nil && m.failover.state == stateNone {
 		x.WouldPromote = c.replicaName(best.addr)
 	}
 	x.UnreachableAfterMS = ms(m.unreachableAfter)
-	x.NeverReplied = m.currentInstance().link.neverReplied()
+	x.NeverReplied = m.announcedInstance().link.neverReplied()
 	undiscovered := status.Undiscovered(m.link.neverReplied(), len(m.replicas), len(m.peers))
 	x.Reasons = slices.Concat(
 		diagnose.ExplainConnections(x.ConnectionErrors, undiscovered), e.config(), e.ping(),
 		diagnose.ExplainHealth(m.impairment(), m.sdown, c.tlsFailures(m)),
 		e.replicationLinks(), problemReasons(x.ServerProblems), e.startFailures(), e.sync(x.Sync), e.cluster(),
-		e.agreement(), e.ballot(), e.start(), e.attempt(), e.replicas(), e.failback(),
+		e.agreement(), e.ballot(), e.pendingElection(), e.attempt(), e.replicas(), e.failback(),
 		diagnose.ExplainDisk(c.disk.Blocking && !c.disk.Failing, c.diskProblem(), c.slowDisk),
 	)
 	return x, true
@@ -104,7 +104,7 @@ func (e explainer) ago(t time.Duration) string {
 // config reports the master's address and epochs, and which Sentinel last switched it.
 func (e explainer) config() []status.Reason {
 	c, m := e.c, e.m
-	text := fmt.Sprintf("master %s, config epoch %d, current epoch %d", c.replicaName(m.current()), m.configEpoch, c.epoch)
+	text := fmt.Sprintf("master %s, config epoch %d, current epoch %d", c.replicaName(m.announcedAddr()), m.configEpoch, c.epoch)
 	if m.switched.wall != 0 {
 		by := "this Sentinel"
 		if m.switched.by != "" {
@@ -119,7 +119,7 @@ func (e explainer) config() []status.Reason {
 func (e explainer) ping() []status.Reason {
 	c, m, l := e.c, e.m, e.m.link
 	p := diagnose.PingState{
-		Silence: l.silence(c), DownAfter: m.downAfter, Connection: l.cmd.state.String(), LastReplyAgo: e.ago(l.wellAt),
+		Silence: l.silence(c), DownAfter: m.downAfter, Connection: l.cmd.state.String(), LastReplyAgo: e.ago(l.lastValidReply),
 		NeverReplied: l.neverReplied(), HasConnectionError: c.connectionError(&m.instance) != nil, IsLoading: m.loading(),
 		ReplicaFor: c.now.Mono - m.roleSince, ReplicaLimit: m.downAfter + 2*c.params.InfoPeriod,
 	}
@@ -128,8 +128,8 @@ func (e explainer) ping() []status.Reason {
 	if m.sdown {
 		p.IsDown, p.DownFor, p.DownCause = true, c.now.Mono-m.sdownSince, c.downCause(m)
 	}
-	if c.lateTick > l.lastOK {
-		p.StalledAgo = e.ago(c.lateTick)
+	if c.pingClocksResetAt > l.lastOK {
+		p.StalledAgo = e.ago(c.pingClocksResetAt)
 	}
 	if m.rebooted {
 		p.RebootedAgo = e.ago(m.rebootedAt)
@@ -141,7 +141,7 @@ func (e explainer) ping() []status.Reason {
 func (e explainer) agreement() []status.Reason {
 	c, m := e.c, e.m
 	a := diagnose.Agreement{
-		Electorate: c.electorate(m), Agreeing: c.agreeing(m), Peers: e.peerStates(),
+		Electorate: c.electorate(m), Agreeing: c.countDownReports(m), Peers: e.peerStates(),
 		IsSDown: m.sdown, IsODown: m.odown, ODownFor: c.now.Mono - m.odownSince,
 	}
 	return []status.Reason{a.Reason(), diagnose.ExplainUsable(a.Electorate, a.Peers)}
@@ -150,20 +150,20 @@ func (e explainer) agreement() []status.Reason {
 func (e explainer) peerStates() (states []diagnose.PeerState) {
 	for _, p := range e.m.peers {
 		s := diagnose.PeerState{
-			Name: e.peer(p), HasNoVote: p.mute(), IsConnected: p.connected(), IsDown: p.sdown, DownFor: e.c.now.Mono - p.sdownSince,
-			ReportsDown: p.saysDown(e.c), ReportedDown: p.opinionDown, HasRepliedSinceSDown: p.answered,
+			Name: e.peerLabel(p), HasNoVote: p.isDisplaced(), IsConnected: p.connected(), IsDown: p.sdown, DownFor: e.c.now.Mono - p.sdownSince,
+			ReportsDown: p.reportsDown(e.c), ReportedDown: p.opinionDown, HasRepliedSinceSDown: p.repliedInOutage,
 			Vote: p.voteReply.kind.String(), HasGranted: p.voteReply.kind == quorum.VoteGranted,
 		}
-		if p.hasAnswered {
-			s.LastReplyAgo = e.ago(p.answeredAt)
+		if p.hasReplied {
+			s.LastReplyAgo = e.ago(p.opinionAt)
 		}
 		states = append(states, s)
 	}
 	return states
 }
 
-// peer returns p's address and short run ID, with a note if it is not gosentinel.
-func (e explainer) peer(p *peer) string {
+// peerLabel returns p's address and short run ID, with a note if it is not gosentinel.
+func (e explainer) peerLabel(p *peer) string {
 	kind := ""
 	if !p.link.isGosentinel && p.link.proof != proofNone { // the kind of a peer that has never replied is unknown
 		kind = ", Redis or Valkey Sentinel"
@@ -184,14 +184,14 @@ func (e explainer) ballot() []status.Reason {
 	}
 	v := diagnose.Vote{Epoch: b.Epoch, For: b.Vote, Name: c.candidateName(m, b.Vote)}
 	if b.Unfinished(m.configEpoch) && b.Vote != c.self() {
-		v.HasLock, v.LockLeft = true, b.LockEnd(c.standing(m))-c.now.Mono
+		v.HasLock, v.LockLeft = true, b.LockEnd(c.voteStanding(m))-c.now.Mono
 	}
 	return []status.Reason{v.Reason()}
 }
 
 // replicas explains which server would be promoted now, and gives the verdict on each replica.
 func (e explainer) replicas() []status.Reason {
-	standings, d := e.c.standings(e.m), e.c.decision(e.m)
+	standings, d := e.c.replicaVerdicts(e.m), e.c.decision(e.m)
 	r := status.Reason{Code: "replicas", OK: status.Bad, Rule: "B-711",
 		Text: fmt.Sprintf("no replica can be promoted (%d known)", len(standings))}
 	if d.chosen() != nil {

@@ -25,7 +25,7 @@ func (c *Core) connectionError(i *instance) *status.ConnectionError {
 	switch {
 	case i.kind == kindPeer:
 		role = "sentinel"
-	case i == i.of.currentInstance():
+	case i == i.of.announcedInstance():
 		role = "master"
 	}
 	return &status.ConnectionError{
@@ -45,9 +45,9 @@ func (c *Core) connectionErrors(m *master) (all []status.ConnectionError) {
 	return all
 }
 
-// unreachable returns the reason why this Sentinel has no working connection to the master, or nil.
-func (c *Core) unreachable(m *master) refusal.Reason {
-	i := m.currentInstance()
+// unreachableReason returns the reason why this Sentinel has no working connection to the master, or nil.
+func (c *Core) unreachableReason(m *master) refusal.Reason {
+	i := m.announcedInstance()
 	e := c.connectionError(i)
 	switch {
 	case e != nil:
@@ -62,13 +62,13 @@ func (c *Core) unreachable(m *master) refusal.Reason {
 // the error suggests a misconfiguration. In an ordinary outage the state of the failover matters more, so the sentence
 // is unchanged.
 func (c *Core) withRootCause(m *master, sentence string) string {
-	i := m.currentInstance()
+	i := m.announcedInstance()
 	e := c.connectionError(i)
 	isRootCause := i.link.neverReplied() || e != nil && e.SuggestsMisconfiguration()
 	if !isRootCause {
 		return sentence
 	}
-	cause := refusal.Text(c.unreachable(m))
+	cause := refusal.Text(c.unreachableReason(m))
 	if strings.HasPrefix(sentence, cause) {
 		return sentence
 	}

@@ -35,9 +35,9 @@ func (w *wires) explanation() status.Explanation {
 // markServersReached records a valid PING reply for each master and replica, for tests that set the rest of the state directly.
 func markServersReached(c *Core) {
 	for _, m := range c.masters {
-		m.link.wellAt = c.now.Mono
+		m.link.lastValidReply = c.now.Mono
 		for _, r := range m.replicas {
-			r.link.wellAt = c.now.Mono
+			r.link.lastValidReply = c.now.Mono
 		}
 	}
 }
@@ -77,7 +77,7 @@ func TestNeverReachedMasterNamesTheCause(t *testing.T) {
 			password := conf.NewSecret("hunter2")
 			boot.Masters[0].AuthPass = &password
 			w := newWires(t, boot)
-			w.pass(tickEvery)
+			w.pass(tickPeriod)
 			require.Equal(t, "master 10.0.0.1:6379 has not replied since monitoring began", w.explanation().Sentence)
 
 			tc.fail(w)
@@ -112,7 +112,7 @@ func TestUnresolvedMasterNamesTheCause(t *testing.T) {
 	boot := watched("mm", "redis.invalid", 6379, 2)
 	boot.ResolveHostnames = true
 	w := newWires(t, boot)
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	w.put(Resolved{Host: "redis.invalid", Reason: "no such host"})
 	require.Equal(t, "cannot connect to master redis.invalid:6379: its host name does not resolve", w.explanation().Sentence)
 }
@@ -148,7 +148,7 @@ func TestOnlyPersistentErrorsOfAWorkingMasterAreReported(t *testing.T) {
 // Rule: O-6, O-31a.
 func TestNoAgeIsComputedFromAnUnrecordedTime(t *testing.T) {
 	w := newWires(t, down(around(watched("mm", "10.0.0.1", 6379, 2), 1, 1), time.Second))
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	w.up(7000, false)
 	w.pong(7000)
 	e := w.explanation()
@@ -168,7 +168,7 @@ func TestOpenPortFollowsTheDefaultUser(t *testing.T) {
 	require.Contains(t, r.line("SENTINEL", "FINDINGS"), "open-port")
 	r.step(Access{LoginRequired: true})
 	require.NotContains(t, r.line("SENTINEL", "FINDINGS"), "open-port")
-	r.c.general.RequirePass = conf.NewSecret("overridden by the ACL file")
+	r.c.globalConf.RequirePass = conf.NewSecret("overridden by the ACL file")
 	r.step(Access{})
 	require.Contains(t, r.line("SENTINEL", "FINDINGS"), "open-port")
 }

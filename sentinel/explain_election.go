@@ -5,11 +5,11 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// start explains when this Sentinel starts its election and what delays it. It reads the same schedule that decides
+// pendingElection explains when this Sentinel starts its election and what delays it. It reads the same schedule that decides
 // the start, so the two cannot disagree.
-func (e explainer) start() []status.Reason {
+func (e explainer) pendingElection() []status.Reason {
 	c, m := e.c, e.m
-	needsElection := m.odown || m.disputed != never
+	needsElection := m.odown || m.disputedSince != never
 	if m.failover.state != stateNone || !needsElection {
 		return nil
 	}
@@ -17,7 +17,7 @@ func (e explainer) start() []status.Reason {
 	p := diagnose.PendingElection{
 		IsTilted: c.tilt, Start: c.electionStart(m), Rank: c.rank(m), Penalty: schedule.Penalty, Slot: c.slot(m),
 		Policy: c.heldBy(m), IsDiskFailing: c.disk.Failing, VotedFor: c.candidateName(m, m.ballot.Vote),
-		DiscoveryDetail: c.stillOpen(m), Attempts: m.election.attempts, Lost: m.election.lost, Queued: len(c.admission.queue),
+		DiscoveryDetail: c.discoveryOpenSuffix(m), Attempts: m.election.attempts, Lost: m.election.lost, Queued: len(c.admission.queue),
 	}
 	for _, hold := range schedule.Holds {
 		if left := hold.Until - c.now.Mono; left > 0 {
@@ -39,20 +39,20 @@ func (e explainer) attempt() []status.Reason {
 	a := diagnose.RunningAttempt{
 		Kind: f.kind.String(), ChangesMembers: m.changesMembers(), IsForced: f.forced, IsShard: m.shard != nil,
 		Epoch: f.epoch, StartedAgo: e.ago(f.startedAt), State: f.state.String(), InStateFor: c.now.Mono - f.stateSince,
-		Votes: m.votes(), Voters: max(f.voters, m.voters()), Quorum: m.options.Quorum,
+		Votes: m.votesGranted(), Voters: max(f.voters, m.voters()), Quorum: m.options.Quorum,
 		OwnVoteCounts: c.ownVoteCounts(m), Peers: e.peerStates(),
 	}
-	if f.sentOne {
+	if f.promotionWasSent {
 		a.PromotionSentAgo = e.ago(f.sentAt)
 	}
 	return []status.Reason{a.Reason()}
 }
 
-// standings returns the verdict on each replica as a candidate for promotion: the selected one first, if any, then the
+// replicaVerdicts returns the verdict on each replica as a candidate for promotion: the selected one first, if any, then the
 // others in the order of m.replicas.
 //
 // Rule: O-33.
-func (c *Core) standings(m *master) []status.Standing {
+func (c *Core) replicaVerdicts(m *master) []status.Standing {
 	d := c.decision(m)
 	ranking := diagnose.Ranking{Replicas: make([]diagnose.RankedReplica, len(m.replicas)), Selected: -1, Basis: d.Basis}
 	for k, r := range m.replicas {

@@ -15,7 +15,7 @@ import (
 // up for failure detection. Its last INFO may predate the restart, so a LOADING reply
 // to PING counts too.
 func (m *master) loading() bool {
-	return !m.sdown && (m.info.Loading || m.link.complaints.IsActive(problems.State, "LOADING"))
+	return !m.sdown && (m.info.Loading || m.link.openProblems.IsActive(problems.State, "LOADING"))
 }
 
 // rejectsWrites reports whether the master replies NOREPLICAS to writes. INFO does not
@@ -54,7 +54,7 @@ func (m *master) impairment() refusal.Reason {
 
 // tlsFailure returns the TLS error that currently prevents connections to i, or "".
 func (i *instance) tlsFailure() string {
-	if i.link.complaints.IsActive(problems.Connect, connerr.TLSWord) && i.link.failure.Fault == status.FaultTLS {
+	if i.link.openProblems.IsActive(problems.Connect, connerr.TLSWord) && i.link.failure.Fault == status.FaultTLS {
 		return i.link.failure.Text
 	}
 	return ""
@@ -64,7 +64,7 @@ func (i *instance) tlsFailure() string {
 func (c *Core) tlsFailures(m *master) (failures []diagnose.TLSFailure) {
 	m.eachInstance(func(i *instance) {
 		if cause := i.tlsFailure(); cause != "" {
-			failures = append(failures, diagnose.TLSFailure{Address: c.replicaName(i.addr), Cause: cause, IsMaster: i == m.currentInstance()})
+			failures = append(failures, diagnose.TLSFailure{Address: c.replicaName(i.addr), Cause: cause, IsMaster: i == m.announcedInstance()})
 		}
 	})
 	return failures

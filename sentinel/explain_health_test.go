@@ -25,11 +25,11 @@ func TestImpairedMasterIsNotReady(t *testing.T) {
 		return d
 	}
 
-	m.link.complaints.Begin(r.c.now.Mono, problems.State, "LOADING")
+	m.link.openProblems.Begin(r.c.now.Mono, problems.State, "LOADING")
 	require.Equal(t, status.VerdictNotReady, detail().Verdict)
 	require.Equal(t, "the master is loading its data set and rejects commands (LOADING)", detail().Why)
 	require.Equal(t, []string{"master-loading: " + detail().Why}, detail().Findings, "the replicas are not blamed")
-	m.link.complaints.End(r.c.now.Mono, problems.State, "LOADING")
+	m.link.openProblems.End(r.c.now.Mono, problems.State, "LOADING")
 
 	m.info.MinReplicas = true
 	require.Contains(t, detail().Why, "NOREPLICAS")
@@ -42,7 +42,7 @@ func TestImpairedMasterIsNotReady(t *testing.T) {
 // Rule: O-31, W-32.
 func TestTLSFailureIsNamedWhileItLasts(t *testing.T) {
 	w := newWires(t, watched("mm", "10.0.0.1", 6379, 2))
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	fail := func(reason string) string {
 		id := w.to(6379, false)
 		w.open = without(w.open, id)

@@ -34,9 +34,9 @@ func (m *master) changesMembers() bool {
 		return false
 	}
 	// A change of members uses the election kind of a dispute, although there is no dispute.
-	keepsMaster := f.kind == ofDispute && m.disputed == never && !m.sdown
+	keepsMaster := f.kind == kindDispute && m.disputedSince == never && !m.sdown
 	// Such an election promotes a member if it finds the master demoted.
-	return keepsMaster && f.promoted == nil && !f.sentOne
+	return keepsMaster && f.promoted == nil && !f.promotionWasSent
 }
 
 // sync explains the state of the mode, each member, and a peer that does not support the mode.
@@ -58,8 +58,8 @@ func (c *Core) noteSyncImpairment(m *master) {
 	}
 }
 
-// findSync adds the findings about m's synchronous group to found.
-func (c *Core) findSync(m *master, found *diagnose.List) {
+// addSyncFindings adds the findings about m's synchronous group to found.
+func (c *Core) addSyncFindings(m *master, found *diagnose.List) {
 	s := c.syncReport(m)
 	if s == nil {
 		return
@@ -78,18 +78,18 @@ func (c *Core) findSync(m *master, found *diagnose.List) {
 		}
 	}
 	for _, p := range m.peers {
-		if k := p.sync.setting.Replicas; p.sync.heard && p.counts() && !p.sdown && k != s.Setting {
+		if k := p.sync.setting.Replicas; p.sync.hasSetting && p.countsAsVoter() && !p.sdown && k != s.Setting {
 			g.Differing = append(g.Differing, diagnose.PeerSyncSetting{Subject: c.subject(&p.instance), Replicas: k})
-			g.Advice = c.advised(m)
+			g.Advice = c.adviceGroup(m)
 		}
 	}
 	// The complaint is logged again every problems.RepeatAfter for as long as the proxy requests leases.
-	g.HasOldProxy = m.link.complaints.LoggedWithin(c.now.Mono, problems.RepeatAfter+findEvery, problems.OldProxy, m.name)
+	g.HasOldProxy = m.link.openProblems.LoggedWithin(c.now.Mono, problems.RepeatAfter+findingsPeriod, problems.OldProxy, m.name)
 	g.Find(found)
 }
 
-// rehearseSync returns the lines of a dry run that concern the mode.
-func (c *Core) rehearseSync(d *decision) []string {
+// syncDryRunLines returns the lines of a dry run that concern the mode.
+func (c *Core) syncDryRunLines(d *decision) []string {
 	s := c.syncReport(d.m)
 	if s == nil {
 		return nil

@@ -42,7 +42,7 @@ func TestExplainNamesRedisSentinels(t *testing.T) {
 	m := r.c.byName["mm"]
 	text := func() string { x, _ := r.c.Explanation("mm"); return x.Text() }
 	require.Contains(t, text(), "10.0.0.3:26379 (bbbbbbbb) is not connected")
-	m.peers[0].link.proof = proofGiven
+	m.peers[0].link.proof = proofConfirmed
 	require.Contains(t, text(), "10.0.0.3:26379 (bbbbbbbb, Redis or Valkey Sentinel) is not connected")
 }
 
@@ -57,12 +57,12 @@ func TestVerdicts(t *testing.T) {
 	}{
 		{status.VerdictNotReady, "up; not ready to fail over: no replica can be promoted: 10.0.0.2:7000: disconnected", func(*Core, *master) {}},
 		{status.VerdictNotReady, "up; not ready to fail over: no replica can be promoted: no replicas are known", func(_ *Core, m *master) { m.replicas = nil }},
-		{status.VerdictNotReady, "up; not ready to fail over: in maintenance for another 60 s (not effective: 2 of 3 Sentinels have not acknowledged it and can fail over)", func(c *Core, m *master) { m.maintained = c.now.Mono + time.Minute }},
+		{status.VerdictNotReady, "up; not ready to fail over: in maintenance for another 60 s (not effective: 2 of 3 Sentinels have not acknowledged it and can fail over)", func(c *Core, m *master) { m.maintenanceUntil = c.now.Mono + time.Minute }},
 		{status.VerdictNotReady, "up; not ready to fail over: a configuration file write has stalled", func(c *Core, _ *master) { c.disk.Blocking = true }},
 		{status.VerdictNotReady, "up; not ready to fail over: 1 of 3 Sentinels usable, 2 needed", func(_ *Core, m *master) { m.peers[0].sdown, m.peers[1].sdown = true, true }},
 		{status.VerdictTilt, "TILT for 0.0 ms of 30 s: failure detection and failover are suspended", func(c *Core, _ *master) { c.tilt, c.tiltAt = true, c.now.Mono }},
 		{status.VerdictSuspected, "SDOWN for 3.00 s; reported down by 1 of 3 Sentinels, quorum is 2", seenDown},
-		{status.VerdictMaintenance, "ODOWN for 2.00 s; in maintenance for another 60 s (not effective: 2 of 3 Sentinels have not acknowledged it and can fail over)", func(c *Core, m *master) { odown(c, m); m.maintained = c.now.Mono + time.Minute }},
+		{status.VerdictMaintenance, "ODOWN for 2.00 s; in maintenance for another 60 s (not effective: 2 of 3 Sentinels have not acknowledged it and can fail over)", func(c *Core, m *master) { odown(c, m); m.maintenanceUntil = c.now.Mono + time.Minute }},
 		{status.VerdictHeld, "ODOWN for 2.00 s; failover blocked: failover-limit reached (1 failover within 60 s); run `SENTINEL ACK mm` to resume", func(c *Core, m *master) {
 			odown(c, m)
 			m.options.FailoverLimit, m.switches = conf.FailoverLimit{Most: 1, Within: time.Minute}, []time.Duration{c.now.Mono}
@@ -70,7 +70,7 @@ func TestVerdicts(t *testing.T) {
 		{status.VerdictNoMajority, "ODOWN for 2.00 s; 1 of 3 Sentinels usable, 2 needed", func(c *Core, m *master) { odown(c, m); m.peers[0].sdown, m.peers[1].sdown = true, true }},
 		{status.VerdictYielded, "ODOWN for 2.00 s; voted for 10.0.0.3:26379 in epoch 7, vote lock expires in 2.00 s", func(c *Core, m *master) {
 			odown(c, m)
-			m.ballot.Answer(c.now.Mono, quorum.Ask{Epoch: 7, Candidate: quorum.RunID(peerID(0)), Known: true}, c.standing(m))
+			m.ballot.Answer(c.now.Mono, quorum.Ask{Epoch: 7, Candidate: quorum.RunID(peerID(0)), Known: true}, c.voteStanding(m))
 			m.ballot.Written(c.now.Mono, 7)
 		}},
 		{status.VerdictNoReplica, "ODOWN for 2.00 s; no replica can be promoted: 10.0.0.2:7000: disconnected", odown},
@@ -96,7 +96,7 @@ func TestVerdicts(t *testing.T) {
 			m.lastPromotion.at = c.now.Mono
 		}},
 		{status.VerdictDisputed, "Sentinels announce different masters for config epoch 0", func(c *Core, m *master) {
-			m.disputed, m.peers[0].disputeAt = c.now.Mono, c.now.Mono
+			m.disputedSince, m.peers[0].disputeAt = c.now.Mono, c.now.Mono
 		}},
 	} {
 		r := newRig(t, around(watched("mm", "10.0.0.1", 6379, 2), 1, 2))
@@ -141,7 +141,7 @@ func TestExplainHolds(t *testing.T) {
 	r.step(Persisted{Seq: r.c.seq})
 	m := r.c.byName["mm"]
 	m.odown, m.election.startAt = true, farAway
-	m.election.hopeless, r.c.votingSuspended.Until = true, r.now.Mono+3*time.Second
+	m.election.hasNoProspect, r.c.votingSuspended.Until = true, r.now.Mono+3*time.Second
 	m.election.lastAttempt, m.election.hurried = r.now.Mono, 3
 	x, _ := r.c.Explanation("mm")
 	text := x.Text()

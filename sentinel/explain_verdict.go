@@ -24,14 +24,14 @@ func (c *Core) stateVerdict(m *master) (status.Verdict, string) {
 	case m.odown:
 		return c.outageFacts(m).Verdict()
 	case m.sdown:
-		return diagnose.Suspicion{Electorate: c.electorate(m), DownFor: c.now.Mono - m.sdownSince, Agreeing: c.agreeing(m)}.Verdict()
+		return diagnose.Suspicion{Electorate: c.electorate(m), DownFor: c.now.Mono - m.sdownSince, Agreeing: c.countDownReports(m)}.Verdict()
 	}
 	readiness := c.readiness(m)
 	return readiness.Verdict()
 }
 
 func (c *Core) electorate(m *master) diagnose.Electorate {
-	return diagnose.Electorate{Voters: m.voters(), Usable: c.usable(m), Quorum: m.options.Quorum}
+	return diagnose.Electorate{Voters: m.voters(), Usable: c.usableSentinels(m), Quorum: m.options.Quorum}
 }
 
 // activity returns this Sentinel's current activity for m, such as TILT or the phase of a failover.
@@ -44,15 +44,15 @@ func (c *Core) activity(m *master) diagnose.Activity {
 	case m.changesMembers():
 		a.Phase = diagnose.PhaseChangingMembers
 	case f.state >= stateReconfSlaves:
-		a.Phase, a.Server, a.Elapsed = diagnose.PhaseReconfiguring, c.replicaName(m.current()), c.now.Mono-m.lastPromotion.at
-		a.Reconfigured, a.Replicas = m.followers()
+		a.Phase, a.Server, a.Elapsed = diagnose.PhaseReconfiguring, c.replicaName(m.announcedAddr()), c.now.Mono-m.lastPromotion.at
+		a.Reconfigured, a.Replicas = m.repointProgress()
 	case f.promoted != nil:
 		a.Phase, a.Server = diagnose.PhasePromoting, f.promoted.name
 	case f.state >= stateSelectSlave:
 		a.Phase = diagnose.PhaseSelecting
 	case f.state == stateWaitStart:
-		a.Phase, a.Votes, a.Voters, a.Quorum = diagnose.PhaseVoting, m.votes(), max(f.voters, m.voters()), m.options.Quorum
-	case m.disputed != never && m.stillDisputed():
+		a.Phase, a.Votes, a.Voters, a.Quorum = diagnose.PhaseVoting, m.votesGranted(), max(f.voters, m.voters()), m.options.Quorum
+	case m.disputedSince != never && m.stillDisputed():
 		a.Phase, a.Epoch = diagnose.PhaseDisputed, m.configEpoch
 	}
 	return a
@@ -68,7 +68,7 @@ func (c *Core) outageFacts(m *master) *diagnose.Outage {
 		Start:         c.electionStart(m), Ranks: c.rank(m) + c.schedule(m).Penalty,
 	}
 	if b := &m.ballot; b.Unfinished(m.configEpoch) && b.Vote != c.self() {
-		o.VoteLockLeft, o.VotedFor, o.VoteEpoch = max(b.LockEnd(c.standing(m)), now)-now, c.candidateName(m, b.Vote), b.Epoch
+		o.VoteLockLeft, o.VotedFor, o.VoteEpoch = max(b.LockEnd(c.voteStanding(m)), now)-now, c.candidateName(m, b.Vote), b.Epoch
 	}
 	if m.election.attempts > 0 {
 		o.RetryIn = max(m.election.pauseUntil, now) - now
@@ -79,14 +79,14 @@ func (c *Core) outageFacts(m *master) *diagnose.Outage {
 // noCandidate returns the reason why no server of m can be promoted, or nil if one can.
 func (c *Core) noCandidate(m *master) *diagnose.NoCandidate {
 	switch {
-	case c.anyEligible(m):
+	case c.electionMaySucceed(m):
 		return nil
 	case m.synchronous():
 		return &diagnose.NoCandidate{IsSynchronous: true, Detail: c.syncFailoverBlocked(m).Cause}
 	case c.decision(m).Reason != "":
 		return &diagnose.NoCandidate{IsWaiting: true, Detail: c.waitText(c.decision(m))}
 	}
-	return &diagnose.NoCandidate{Detail: c.rejections(m)}
+	return &diagnose.NoCandidate{Detail: c.rejectionSummary(m)}
 }
 
 // electionStart returns when this Sentinel starts its next election for m.
@@ -95,8 +95,8 @@ func (c *Core) electionStart(m *master) diagnose.ElectionStart {
 	return diagnose.ElectionStart{IsBlocked: at >= farAway, In: max(at, c.now.Mono) - c.now.Mono}
 }
 
-// notReady describes why a failover could not succeed if m went down now, or returns "".
-func (c *Core) notReady(m *master) string {
+// notReadyReason describes why a failover could not succeed if m went down now, or returns "".
+func (c *Core) notReadyReason(m *master) string {
 	readiness := c.readiness(m)
 	return readiness.Obstacle()
 }
@@ -108,7 +108,7 @@ func (c *Core) notReady(m *master) string {
 func (c *Core) readiness(m *master) diagnose.Readiness {
 	now := c.now.Mono
 	r := diagnose.Readiness{
-		Electorate: c.electorate(m), IsTilted: c.tilt, Impairment: m.impairment(), Unreachable: c.unreachable(m),
+		Electorate: c.electorate(m), IsTilted: c.tilt, Impairment: m.impairment(), Unreachable: c.unreachableReason(m),
 		Sync: c.syncReport(m), UsesLeases: m.usesLeases(),
 		IsDiskStalled: c.disk.Blocking && !c.disk.Failing, DiskProblem: c.diskProblem(), IsDurabilityStrict: c.StrictDurability(), UnsavedPeers: c.unsavedPeers(m),
 		LastEpoch: c.lastEpoch(m), IsVotingSuspended: c.votingSuspended.Until > now, IsDiscovering: c.discoveryEnd(m) > now,
@@ -123,29 +123,29 @@ func (c *Core) readiness(m *master) diagnose.Readiness {
 	if chosen := c.decision(m).chosen(); chosen != nil {
 		r.Candidate = c.replicaName(chosen.addr)
 	} else {
-		r.Rejections = c.rejections(m)
+		r.Rejections = c.rejectionSummary(m)
 	}
-	if !c.enoughGood(m) {
+	if !c.hasEnoughGoodReplicas(m) {
 		r.LacksGoodReplicas, r.GoodReplicas, r.MinGoodReplicas = true, c.goodReplicas(m), m.options.MinGoodReplicas
 	}
 	return r
 }
 
-// agreeing counts the Sentinels that report m down, including this one.
-func (c *Core) agreeing(m *master) (n int) {
+// countDownReports counts the Sentinels that report m down, including this one.
+func (c *Core) countDownReports(m *master) (n int) {
 	if m.sdown {
 		n++
 	}
 	for _, p := range m.peers {
-		if p.saysDown(c) {
+		if p.reportsDown(c) {
 			n++
 		}
 	}
 	return n
 }
 
-// followers returns how many replicas have been repointed to the promoted one, and how many must be in total.
-func (m *master) followers() (done, all int) {
+// repointProgress returns how many replicas have been repointed to the promoted one, and how many must be in total.
+func (m *master) repointProgress() (done, all int) {
 	for _, r := range m.replicas {
 		if !r.promoted {
 			all++

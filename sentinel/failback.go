@@ -38,7 +38,7 @@ const (
 	targetUnknown = "unknown"
 
 	// failbackTurn separates the Sentinels' attempts. They see a replica in sync up to one poll apart.
-	failbackTurn = 2 * fastInfo
+	failbackTurn = 2 * fastInfoPeriod
 	// failbackRetry spaces the preparations that the servers reject. Those pause no client.
 	failbackRetry = 5 * time.Second
 )
@@ -69,7 +69,7 @@ func (c *Core) stepFailback(m *master) {
 		return
 	}
 	m.rememberPriorities()
-	c.askMasterPriority(m)
+	c.requestMasterPriority(m)
 	if c.inMaintenance(m) || m.failover.state != stateNone {
 		s.busyAt = now
 	}
@@ -83,7 +83,7 @@ func (c *Core) stepFailback(m *master) {
 	if hold := m.failbackHold(); hold.Epoch != 0 && len(hold.RunIDs) == 0 && c.failbackTarget(m) != nil {
 		m.holdPresentServers(hold.Epoch)
 		m.invalidateSaved()
-		c.changeAdvisory()
+		c.markChangedAdvisory()
 	}
 	target := c.dueFailback(m)
 	if target == nil {
@@ -93,17 +93,17 @@ func (c *Core) stepFailback(m *master) {
 	if s.turnAt == 0 {
 		s.turnAt = now + time.Duration(c.failbackRank(m))*failbackTurn
 	}
-	if now < s.turnAt || len(c.preparations) >= preparationMost {
+	if now < s.turnAt || len(c.preparations) >= maxPreparations {
 		return
 	}
 	s.turnAt = now + failbackRetry
-	c.prepare(m, 0, failoverRequest{coordinated: true, failback: true, to: target.addr})
+	c.prepareFailover(m, 0, failoverRequest{coordinated: true, failback: true, to: target.addr})
 }
 
 // failbackRank orders the responsive Sentinels by ID, so that they start in turn and do not split the vote.
 func (c *Core) failbackRank(m *master) (rank int) {
 	for _, p := range m.peers {
-		if p.runID < c.myID && !p.sdown && !p.mute() {
+		if p.runID < c.myID && !p.sdown && !p.isDisplaced() {
 			rank++
 		}
 	}
@@ -114,7 +114,7 @@ func (c *Core) failbackRank(m *master) (rank int) {
 // so that the master does not move to an unstable server.
 func (c *Core) trackReadiness(r *replica) {
 	by, isCertain := c.outranksMaster(r)
-	isReady := by != "" && isCertain && c.mayTakeOver(r) && c.isFitForMove(r)
+	isReady := by != "" && isCertain && c.isSwitchoverCandidate(r) && c.isFitForMove(r)
 	switch {
 	case !isReady:
 		r.readiness = readiness{}
@@ -161,13 +161,13 @@ func (c *Core) decideFailback(m *master, target *replica) (failback.Obstacle, ti
 		After: m.options.FailbackAfter, Attempts: m.failback.attempts,
 		ReadyFor: now - target.readiness.since, QuietFor: now - max(m.failback.busyAt, m.ballot.CastAt()),
 		WasPlanned: m.failbackHold().Covers(target.runID), IsInMaintenance: c.inMaintenance(m), IsNewer: target.isNewerThanAnother(),
-		IsMasterUnsettled: !c.looksSane(m) || m.failover.state != stateNone,
-		IsLimited:         now < c.heldUntil(m) || !c.enoughGood(m),
-		LacksMajority:     c.disk.Stalled || c.usable(m) < quorum.Need(m.voters(), m.options.Quorum),
+		IsMasterUnsettled: !c.isHealthyMaster(m) || m.failover.state != stateNone,
+		IsLimited:         now < c.heldUntil(m) || !c.hasEnoughGoodReplicas(m),
+		LacksMajority:     c.disk.Stalled || c.usableSentinels(m) < quorum.Need(m.voters(), m.options.Quorum),
 		HasOtherOpinion: slices.ContainsFunc(m.peers, func(p *peer) bool {
 			isCurrent := p.failbackReportedAt >= max(target.readiness.since, now-3*c.params.PublishPeriod)
 			agrees := p.failbackTarget == target.runID || p.failbackTarget == targetUnknown
-			return !p.sdown && !p.mute() && !(isCurrent && agrees)
+			return !p.sdown && !p.isDisplaced() && !(isCurrent && agrees)
 		}),
 	}.Decide()
 }
@@ -194,14 +194,14 @@ func (c *Core) startFailback(p *preparation, obstacle refusal.Reason) {
 	}
 	m.failback.refusal = refusal.Text(obstacle)
 	if obstacle != nil {
-		c.note(&m.instance, "is not the preferred server, but a coordinated failover is not possible", obstacle.String())
+		c.logRoleChangeError(&m.instance, "is not the preferred server, but a coordinated failover is not possible", obstacle.String())
 		return
 	}
 	m.failback.attempts = min(m.failback.attempts+1, failback.MaxAttempts)
 	by, _ := c.outranksMaster(target)
 	c.logCoded(event.LevelNotice, event.Event{Code: event.LogFailback, Master: m.name},
 		fmt.Sprintf("Starting a failback of '%s' to %s, which ranks above the master by %s", m.name, target.name, by))
-	p.useUsualTimeout(target)
+	p.useDefaultTimeout(target)
 	c.startRequested(m, p.want)
 	m.openReport.SetCause(outage.CauseFailback)
 }
@@ -214,10 +214,10 @@ func (c *Core) holdIfPlanned(m *master, successor *replica, isPlanned bool) {
 	m.options.FailbackHold = ""
 	// A Sentinel that has missed a failover can point the new master back to the former one. That looks
 	// like an operator's handover, except that the former master has never been a replica.
-	if successor != nil && c.wasMasterLately(successor) && successor.record.SyncedID == "" {
+	if successor != nil && c.wasMasterRecently(successor) && successor.record.SyncedID == "" {
 		isPlanned = m.failover.kind.isManual()
 	}
-	if m.failover.want.failback {
+	if m.failover.manualOptions.failback {
 		m.failback.epoch = m.failover.epoch
 	} else if m.options.FailbackAfter > 0 && isPlanned {
 		m.holdPresentServers(uint64(m.failover.epoch))
@@ -240,29 +240,29 @@ func (m *master) endOlderHold() {
 	}
 }
 
-// askPeerAboutFailback requests the failback state of p after each of its hellos, while a better server is known. After
+// requestPeerFailbackState requests the failback state of p after each of its hellos, while a better server is known. After
 // a switch it does so briefly even without one, because the former master's priority may not be known yet, and the
 // leader may stop next.
-func (c *Core) askPeerAboutFailback(p *peer) {
+func (c *Core) requestPeerFailbackState(p *peer) {
 	m := p.of
-	if m.options.FailbackAfter == 0 || !p.connected() || p.link.full() {
+	if m.options.FailbackAfter == 0 || !p.connected() || p.link.isFull() {
 		return
 	}
 	hasJustSwitched := c.now.Mono < m.switched.at+3*c.params.PublishPeriod
 	if hasJustSwitched || c.hasBetterServer(m) {
-		c.sendNow(&p.link.cmd, pending{is: sendFailbackQuery, inst: &p.instance}, []string{"SENTINEL", "MASTER", m.name})
+		c.sendNow(&p.link.cmd, pending{kind: sendFailbackQuery, inst: &p.instance}, []string{"SENTINEL", "MASTER", m.name})
 	}
 }
 
-// failbackReply merges the failback state from a peer's SENTINEL MASTER reply. Only a leader knows whether its switch
+// handleFailbackReply merges the failback state from a peer's SENTINEL MASTER reply. Only a leader knows whether its switch
 // was planned or a failback, so the other Sentinels learn that here.
-func (c *Core) failbackReply(p *peer, v resp.Value) {
+func (c *Core) handleFailbackReply(p *peer, v resp.Value) {
 	m, fields := p.of, reply.FieldsOf(v.Unfold())
 	hold := failback.ParseHold(cmp.Or(fields[failbackHoldWordField], fields[failbackHoldField]))
 	epoch, _ := hello.ParseEpoch(fields["config-epoch"])
 	// A hold and the count of attempts apply to one configuration, which a failover is about to change.
 	isSameConfig := epoch == m.configEpoch && hold.Epoch <= uint64(epoch)
-	if p.mute() || !isSameConfig || m.failover.state != stateNone {
+	if p.isDisplaced() || !isSameConfig || m.failover.state != stateNone {
 		return
 	}
 	p.failbackReportedAt, p.failbackTarget = c.now.Mono, strings.Clone(fields[failbackTargetField])
@@ -273,11 +273,11 @@ func (c *Core) failbackReply(p *peer, v resp.Value) {
 	}
 	if hold.Epoch > m.failbackHold().Epoch {
 		m.options.FailbackHold = hold.String()
-		c.changeMaster(m)
+		c.markMasterChanged(m)
 	}
 }
 
-// failback adds the fields of SENTINEL MASTER that peers read in failbackReply.
+// failback adds the fields of SENTINEL MASTER that peers read in handleFailbackReply.
 func (t printer) failback(m *master) {
 	if m.options.FailbackAfter == 0 {
 		return
@@ -302,20 +302,20 @@ func (c *Core) cannotRank(m *master) bool {
 	})
 }
 
-// askMasterPriority requests the master's replica-priority with CONFIG GET, because a master's INFO omits it. It does
+// requestMasterPriority requests the master's replica-priority with CONFIG GET, because a master's INFO omits it. It does
 // so once per INFO period and on each new connection.
-func (c *Core) askMasterPriority(m *master) {
+func (c *Core) requestMasterPriority(m *master) {
 	s, cn := &m.failback, &m.link.cmd
 	isCurrent := s.priorityOn == cn.id && c.now.Mono < s.priorityAt+c.params.InfoPeriod
-	if isCurrent || !m.reportedOnThisConnection() || m.link.full() {
+	if isCurrent || !m.reportedOnThisConnection() || m.link.isFull() {
 		return
 	}
 	s.priorityAt, s.priorityOn = c.now.Mono, cn.id
-	c.sendNow(cn, pending{is: sendPriorityQuery, inst: &m.instance}, []string{m.rename("CONFIG"), "GET", "replica-priority"})
+	c.sendNow(cn, pending{kind: sendPriorityQuery, inst: &m.instance}, []string{m.commandName("CONFIG"), "GET", "replica-priority"})
 }
 
-// priorityReply records the master's replica-priority from the reply to CONFIG GET.
-func (c *Core) priorityReply(l *link, m *master, v resp.Value) {
+// handlePriorityReply records the master's replica-priority from the reply to CONFIG GET.
+func (c *Core) handlePriorityReply(l *link, m *master, v resp.Value) {
 	priority, err := strconv.Atoi(reply.FieldsOf(v.Unfold())["replica-priority"])
 	// After a switch, the link belongs to the former master.
 	if err == nil && l == m.link && isConfiguredPriority(priority) {

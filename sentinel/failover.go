@@ -41,34 +41,34 @@ type failover struct {
 	stateSince time.Duration // when state last changed
 	candidacy
 
-	kind   failoverKind
-	want   failoverRequest // the options of a manual failover
-	forced bool            // a manual failover that continues without enough votes (E-63)
-	epochs int             // how many additional epochs a manual failover has used (E-62)
+	kind          failoverKind
+	manualOptions failoverRequest // the options of a manual failover
+	forced        bool            // a manual failover that continues without enough votes (E-63)
+	extraEpochs   int             // how many additional epochs a manual failover has used (E-62)
 
-	electedAt time.Duration
-	promoted  *replica      // the selected replica; nil before and during a selection
-	awaited   *replica      // the best candidate, until it replies during this selection (E-48)
-	sentAt    time.Duration // when SLAVEOF NO ONE was last sent
-	polls     int           // INFO replies since then, which lengthen the polling interval
-	retries   int           // promotions that were lost and repeated (E-53)
-	sentOne   bool          // some server may become a master through this attempt
-	demoted   bool          // the old master has been sent its demotion (E-57)
+	electedAt        time.Duration
+	promoted         *replica      // the selected replica; nil before and during a selection
+	awaited          *replica      // the best candidate, until it replies during this selection (E-48)
+	sentAt           time.Duration // when SLAVEOF NO ONE was last sent
+	polls            int           // INFO replies since then, which lengthen the polling interval
+	retries          int           // promotions that were lost and repeated (E-53)
+	promotionWasSent bool          // some server may become a master through this attempt
+	demoted          bool          // the old master has been sent its demotion (E-57)
 
-	learnedUntil time.Duration // the end of the wait for replicas that a peer has just named (D-16)
+	learnedReplicasUntil time.Duration // the end of the wait for replicas that a peer has just named (D-16)
 
 	upstreamFailed bool // the server that the master replicates from could not be queried (E-81)
 	loggedUpstream bool // the log says why that server is not adopted
 
-	again     bool          // the transaction was refused, so SLAVEOF NO ONE must be sent alone (E-52)
-	refused   string        // the error reply to that command; "" = none
-	refusedAt time.Duration // when the refused command was sent
+	mustResendAlone bool          // the transaction was refused, so SLAVEOF NO ONE must be sent alone (E-52)
+	refusalText     string        // the error reply to that command; "" = none
+	refusedAt       time.Duration // when the refused command was sent
 
 	shardAttempt
-	handing     handingOver // the progress of a coordinated failover
-	demoteLater bool        // the old master is demoted once a majority has the record
-	sync        syncAttempt // the leader's findings in synchronous mode
-	catchUp     catchUp     // the wait for the candidate of a planned failover (G-27)
+	switchoverProgress switchover  // the progress of a coordinated failover
+	demoteLater        bool        // the old master is demoted once a majority has the record
+	sync               syncAttempt // the leader's findings in synchronous mode
+	catchUp            catchUp     // the wait for the candidate of a planned failover (G-27)
 }
 
 // wantsVotes reports whether this attempt sends vote requests. A leader repeats them until its promotion is
@@ -98,8 +98,8 @@ func (c *Core) promotionUnpublished(m *master) bool {
 // stepFailover advances m's failover as far as it can in this step.
 func (c *Core) stepFailover(m *master) {
 	f := &m.failover
-	if c.recovered(m) {
-		c.spare(m)
+	if c.mustAbortForRecovery(m) {
+		c.abortForRecovery(m)
 		return
 	}
 	if f.state == stateSelectSlave {
@@ -107,7 +107,7 @@ func (c *Core) stepFailover(m *master) {
 	}
 	// These are not alternatives: an attempt passes through several states in one step if none has to wait.
 	if f.state == stateSendNoOne {
-		c.sendNoOne(m)
+		c.sendPromotion(m)
 	}
 	if f.state == stateWaitPromotion {
 		c.watchPromotion(m)
@@ -115,8 +115,8 @@ func (c *Core) stepFailover(m *master) {
 	if f.state == stateReconfSlaves {
 		c.reconfigure(m)
 	}
-	if f.state == stateNone && m.restUntil != never {
-		c.repointRest(m)
+	if f.state == stateNone && m.repointUntil != never {
+		c.repointRemaining(m)
 	}
 }
 
@@ -128,14 +128,14 @@ func (c *Core) stepSelection(m *master) {
 	}
 	switch {
 	case c.awaitCandidate(m):
-	case m.mayBeSpared() && m.sdown && c.now.Mono < c.retryEnd(m): // the master may yet reply
+	case m.abortsOnRecovery() && m.sdown && c.now.Mono < c.retryEnd(m): // the master may yet reply
 	case m.usesSyncRules():
 		if !c.awaitCatchUp(m) {
 			c.selectSynchronously(m)
 		}
 	case !f.kind.promotes():
 		c.resolveDispute(m)
-	case m.cutOverTarget() != nil && !f.sentOne && !f.kind.isManual():
+	case m.cutOverTarget() != nil && !f.promotionWasSent && !f.kind.isManual():
 		c.followCutOver(m, m.cutOverTarget())
 	case c.onlyFollows(m) || f.kind.adopts():
 		c.selectSuccessor(m)
@@ -150,49 +150,49 @@ func (c *Core) failoverDue(m *master) time.Duration {
 	f := &m.failover
 	switch f.state {
 	case stateSelectSlave:
-		return min(c.selectDue(m), c.catchUpDue(m), c.nextOf(f.sync.nextPoll))
+		return min(c.selectDue(m), c.catchUpDue(m), c.earliestFuture(f.sync.nextPoll))
 	case stateWaitPromotion:
 		if f.kind.coordinates() {
-			return c.handoverDue(m)
+			return c.switchoverDue(m)
 		}
 		return c.promotionDue(m)
 	case stateReconfSlaves:
 		return c.reconfDue(m)
 	case stateNone:
-		return c.restDue(m)
+		return c.repointingDue(m)
 	}
 	return farAway
 }
 
-// enter moves m's attempt to state s.
-func (c *Core) enter(m *master, s failoverState) {
+// enterFailoverState moves m's attempt to state s.
+func (c *Core) enterFailoverState(m *master, s failoverState) {
 	invariant.That(m.failover.state != stateNone, "B-701", "entering state %s without a failover in progress", s)
 	invariant.That(s > m.failover.state || s == stateSelectSlave, "B-701", "invalid failover transition from %s to %s", m.failover.state, s)
 	m.failover.state, m.failover.stateSince = s, c.now.Mono
 	m.eachInstance(func(i *instance) { c.touch(i) }) // their INFO period depends on the state
 }
 
-// elected makes this Sentinel the leader of the attempt's epoch, and starts the selection.
+// becomeLeader makes this Sentinel the leader of the attempt's epoch, and starts the selection.
 //
 // Rule: B-710, S-3, S-4.
-func (c *Core) elected(m *master) {
+func (c *Core) becomeLeader(m *master) {
 	f := &m.failover
 	invariant.That(f.state == stateWaitStart, "B-710", "elected in state %s", f.state)
 	invariant.That(c.ownVoteCounts(m), "S-3", "leader in epoch %d before its own vote is on disk", f.epoch)
-	invariant.That(f.forced || m.votes() >= m.need(), "S-4", "leader in epoch %d with %d of the %d votes needed", f.epoch, m.votes(), m.need())
+	invariant.That(f.forced || m.votesGranted() >= m.votesNeeded(), "S-4", "leader in epoch %d with %d of the %d votes needed", f.epoch, m.votesGranted(), m.votesNeeded())
 	// Each lost election lengthens the wait for unresponsive voters. A win resets it.
 	m.election.noteWon()
 	f.electedAt = c.now.Mono
 	c.counts.ElectionsWon++
 	c.event(event.ElectedLeader, &m.instance, "")
 	c.simulateCrash(afterElection)
-	c.enter(m, stateSelectSlave)
+	c.enterFailoverState(m, stateSelectSlave)
 	c.event(event.FailoverStateSelectSlave, &m.instance, "")
 	// INFO received since SDOWN is fresh enough to compare offsets (E-50). If the servers' roles decide the
 	// outcome, INFO must be newer than the election, because another leader may have changed them (E-54, E-80 to E-82).
 	rolesDecide := !f.kind.promotes() || f.kind.adopts() || m.role == replication.Replica || m.synchronous()
 	for _, r := range m.replicas {
-		if rolesDecide || r.isNode() || c.mayHaveBeenPromoted(m) {
+		if rolesDecide || r.isClusterNode() || c.mayHaveBeenPromoted(m) {
 			r.infoPoll.request()
 		}
 		c.touch(&r.instance)
@@ -208,34 +208,34 @@ func (c *Core) elected(m *master) {
 type leadership uint8
 
 const (
-	leads      leadership = iota // it may
-	waits                        // not yet: its votes are stale or its disk is stalled
-	superseded                   // another leader or configuration has replaced this attempt
-	expired                      // its votes were not renewed before the voters' locks ended
+	leadershipHeld       leadership = iota // it may
+	leadershipPending                      // not yet: its votes are stale or its disk is stalled
+	leadershipSuperseded                   // another leader or configuration has replaced this attempt
+	leadershipExpired                      // its votes were not renewed before the voters' locks ended
 )
 
-// mayPromote checks that this Sentinel is still the leader. It runs before each promotion, because a stall or a
+// checkLeadership checks that this Sentinel is still the leader. It runs before each promotion, because a stall or a
 // partition since the election may have let the voters elect another one.
 //
 // Rule: E-34, E-42, E-60, E-64.
-func (c *Core) mayPromote(m *master) leadership {
+func (c *Core) checkLeadership(m *master) leadership {
 	f := &m.failover
 	// This applies to a forced failover too: peers ignore a configuration that is not newer than theirs (E-60).
 	if f.epoch <= m.configEpoch {
-		return superseded
+		return leadershipSuperseded
 	}
 	if c.disk.Stalled {
-		return waits // the new configuration could not be saved, and so not announced
+		return leadershipPending // the new configuration could not be saved, and so not announced
 	}
 	if m.ballot.Epoch != f.epoch || m.ballot.Vote != c.self() {
-		return superseded // this Sentinel has voted again, and that candidate may promote a replica
+		return leadershipSuperseded // this Sentinel has voted again, and that candidate may promote a replica
 	}
 	// In a forced failover, the operator's decision replaces the votes.
 	if f.forced {
-		return leads
+		return leadershipHeld
 	}
-	if c.freshVotes(m) >= m.need() {
-		return leads
+	if c.freshVotes(m) >= m.votesNeeded() {
+		return leadershipHeld
 	}
 	// Stale votes are requested again. The attempt is lost only if so many voters have chosen another candidate that
 	// the rest cannot suffice.
@@ -246,13 +246,13 @@ func (c *Core) mayPromote(m *master) leadership {
 		}
 	}
 	switch {
-	case m.voters()-lost < m.need():
-		return superseded
+	case m.voters()-lost < m.votesNeeded():
+		return leadershipSuperseded
 	// From then on, a repeated request no longer extends a voter's lock (E-11).
 	case c.now.Mono >= c.leadershipEnd(m):
-		return expired
+		return leadershipExpired
 	}
-	return waits
+	return leadershipPending
 }
 
 // leadershipEnd is when a leader without fresh votes must abort.
@@ -260,11 +260,11 @@ func (c *Core) leadershipEnd(m *master) time.Duration {
 	return m.ballot.CastAt() + m.timing(c).Limit() + 1
 }
 
-// leadershipDue is when mayPromote may change without an input.
+// leadershipDue is when checkLeadership may change without an input.
 func (c *Core) leadershipDue(m *master) time.Duration {
 	due := c.leadershipEnd(m)
 	if due <= c.now.Mono {
-		return c.now.Mono + tickEvery // only a stalled disk keeps the attempt past that time
+		return c.now.Mono + tickPeriod // only a stalled disk keeps the attempt past that time
 	}
 	return due
 }
@@ -272,82 +272,82 @@ func (c *Core) leadershipDue(m *master) time.Duration {
 // confirmLeadOrAbort reports whether this Sentinel may promote now. If it never may in this attempt, it aborts the
 // attempt, so after false the caller must not assume that one is in progress.
 func (c *Core) confirmLeadOrAbort(m *master) bool {
-	switch c.mayPromote(m) {
-	case leads:
+	switch c.checkLeadership(m) {
+	case leadershipHeld:
 		return true
-	case superseded:
+	case leadershipSuperseded:
 		c.event(event.FailoverAbortNotElected, &m.instance, "")
 		c.endAttempt(m)
 		// Losing to another leader is not a failure, so it causes no backoff and does not lower this Sentinel's rank.
 		m.election.pauseBriefly(c.now.Mono)
-	case expired:
-		c.outOfTime(m)
+	case leadershipExpired:
+		c.abortForExpiredVotes(m)
 	}
 	return false
 }
 
-// outOfTime aborts an attempt whose votes expired before it used them. That counts as a failure, so a peer goes first
+// abortForExpiredVotes aborts an attempt whose votes expired before it used them. That counts as a failure, so a peer goes first
 // in the next election.
 //
 // Rule: E-34.
-func (c *Core) outOfTime(m *master) {
+func (c *Core) abortForExpiredVotes(m *master) {
 	c.event(event.FailoverAbortNotElected, &m.instance, "")
 	c.endAttempt(m)
 	c.markFailed(m, c.self())
 	m.election.pauseBriefly(c.now.Mono + time.Second)
 }
 
-// sparedMost is how many attempts a recovery of the master may abort within two failover timeouts. Without a limit, a
+// maxRecoveryAborts is how many attempts a recovery of the master may abort within two failover timeouts. Without a limit, a
 // flapping master that always replies just in time would never be replaced.
-const sparedMost = 3
+const maxRecoveryAborts = 3
 
-// mayBeSpared reports whether the attempt ends if m replies again before the next promotion.
+// abortsOnRecovery reports whether the attempt ends if m replies again before the next promotion.
 //
 // Rule: E-34.
-func (m *master) mayBeSpared() bool {
+func (m *master) abortsOnRecovery() bool {
 	f := &m.failover
-	if !f.kind.sparesTheMaster() {
+	if !f.kind.endsOnRecovery() {
 		return false
 	}
 	// A synchronous failover loses no write, so one that has sent a promotion is completed. In the other
 	// modes, m may have accepted writes throughout. A replica whose promotion arrives late is demoted (B-521).
-	return !f.sentOne || !m.synchronous()
+	return !f.promotionWasSent || !m.synchronous()
 }
 
-// recovered reports whether the attempt must be aborted because the master has replied again during the selection.
+// mustAbortForRecovery reports whether the attempt must be aborted because the master has replied again during the selection.
 // Replacing a working master would lose its latest writes.
 //
 // Rule: E-34.
-func (c *Core) recovered(m *master) bool {
+func (c *Core) mustAbortForRecovery(m *master) bool {
 	f, e := &m.failover, &m.election
-	if f.state != stateSelectSlave || m.sdown || !m.mayBeSpared() || c.onlyFollows(m) {
+	if f.state != stateSelectSlave || m.sdown || !m.abortsOnRecovery() || c.onlyFollows(m) {
 		return false
 	}
 	// Brief outages often end here. Proxies would wait for a second election, so this one confirms the master (SY-8).
 	if m.synchronous() && m.unreachableAfter > 0 {
 		return false
 	}
-	return e.spared < sparedMost || c.now.Mono > e.sparedAt+m.timing(c).AttemptGap()
+	return e.recoveryAborts < maxRecoveryAborts || c.now.Mono > e.recoveryAbortsSince+m.timing(c).AttemptGap()
 }
 
-// spare aborts an attempt because its master has recovered. That is not a failure, so the next outage starts without
+// abortForRecovery aborts an attempt because its master has recovered. That is not a failure, so the next outage starts without
 // a backoff.
 //
 // Rule: E-34.
-func (c *Core) spare(m *master) {
+func (c *Core) abortForRecovery(m *master) {
 	invariant.That(m.failover.promoted == nil, "E-34", "aborting the failover of %s while a replica is being promoted", m.name)
 	c.logCoded(event.LevelWarning, event.Event{Code: event.LogMasterRecovered, Master: m.name}, "Failover of '"+m.name+"' aborted: the master is responding again")
 	c.event(event.FailoverAbortNotElected, &m.instance, "")
 	c.withdrawPromotions(m)
 	c.endAttempt(m)
-	// This counts toward sparedMost.
+	// This counts toward maxRecoveryAborts.
 	c.noteRecovery(m)
 }
 
-// choose selects r for promotion. sendNoOne follows in the same step.
+// selectForPromotion selects r for promotion. sendPromotion follows in the same step.
 //
 // Rule: B-711.
-func (c *Core) choose(m *master, r *replica) {
+func (c *Core) selectForPromotion(m *master, r *replica) {
 	f := &m.failover
 	invariant.That(f.promoted == nil, "E-53", "selected %s while another replica is selected", r.name)
 	invariant.That(r.connected() && !r.sdown, "B-711", "selected %s, which is unreachable", r.name)
@@ -356,28 +356,28 @@ func (c *Core) choose(m *master, r *replica) {
 	c.event(event.SelectedSlave, &r.instance, "")
 	r.promoted = true
 	f.promoted = r
-	c.enter(m, stateSendNoOne)
+	c.enterFailoverState(m, stateSendNoOne)
 	c.event(event.FailoverStateSendSlaveofNoone, &r.instance, "")
 	c.touch(&m.node)
 }
 
-// sendNoOne sends the selected replica its promotion, in the form that the attempt needs. INFO follows in the same
+// sendPromotion sends the selected replica its promotion, in the form that the attempt needs. INFO follows in the same
 // packet, so the confirmation takes no extra round trip.
 //
 // Rule: B-712, B-713, E-34, E-52, W-3.
-func (c *Core) sendNoOne(m *master) {
+func (c *Core) sendPromotion(m *master) {
 	f := &m.failover
 	r := f.promoted
 	// A promotion needs a connection. The replica may be selected again if it reconnects.
 	if !r.connected() || r.sdown {
-		c.tryNext(m, "the connection to it was lost")
+		c.abandonPromotion(m, "the connection to it was lost")
 		return
 	}
 	if f.kind.coordinates() && r.role == replication.Master {
-		f.kind = byHand // the switchover has already happened, and only needs to be announced
+		f.kind = kindManual // the switchover has already happened, and only needs to be announced
 	}
 	if f.kind.coordinates() && (m.sdown || !m.connected()) {
-		c.giveUpHandover(m, "the master is unreachable", false)
+		c.abortSwitchover(m, "the master is unreachable", false)
 		return
 	}
 	if !c.confirmLeadOrAbort(m) {
@@ -386,28 +386,28 @@ func (c *Core) sendNoOne(m *master) {
 	// A cluster node that is a master has been promoted by its cluster, and only INFO must confirm that (E-82, E-83).
 	switch {
 	case m.shard != nil && r.role != replication.Master:
-		if !c.orderNode(m, r) {
+		if !c.sendClusterFailover(m, r) {
 			return
 		}
-	case r.isNode():
+	case r.isClusterNode():
 	case f.kind.coordinates():
-		c.askToHandOver(m)
+		c.beginSwitchover(m)
 	default:
 		c.sendOrder(&r.instance, replication.Addr{})
-		f.sentOne = true
+		f.promotionWasSent = true
 	}
 	f.sentAt, f.polls = c.now.Mono, 0
-	f.again, f.refused = false, ""
+	f.mustResendAlone, f.refusalText = false, ""
 	r.promotionSent = sentPromotion{at: c.now.Mono, on: r.link.cmd.id, runID: r.runID}
 	// An INFO in flight was requested before the promotion and cannot confirm it, so another one is sent.
 	r.infoPoll.stopWaiting()
 	r.infoPoll.request()
 	c.touch(&r.instance)
-	c.enter(m, stateWaitPromotion)
+	c.enterFailoverState(m, stateWaitPromotion)
 	c.event(event.FailoverStateWaitPromotion, &r.instance, "")
 }
 
-// considerPromotion checks an INFO reply of r, requested at askedAt, for the outcome of its promotion. Only INFO that
+// considerPromotion checks an INFO reply of r, requested at replyRequestedAt, for the outcome of its promotion. Only INFO that
 // was requested after the promotion counts. The master role confirms it, whatever the reply to SLAVEOF was. The
 // replica role means failure only after a refusal; otherwise watchPromotion decides how long to wait.
 //
@@ -424,11 +424,11 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 	// A refused command does not prove the role, and neither does INFO that was requested before it.
 	if r.role != replication.Master {
 		switch {
-		case f.refused == "" || askedAt < f.refusedAt:
+		case f.refusalText == "" || askedAt < f.refusedAt:
 		case f.kind.coordinates():
-			c.giveUpHandover(m, "the replica replied "+f.refused, false)
+			c.abortSwitchover(m, "the replica replied "+f.refusalText, false)
 		default:
-			c.tryNext(m, "it replied "+f.refused)
+			c.abandonPromotion(m, "it replied "+f.refusalText)
 		}
 		return
 	}
@@ -446,15 +446,15 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 		return
 	}
 	if m.synchronous() && !c.verifyPromotion(m, &r.instance) {
-		c.tryNext(m, "its data changed after it was selected")
+		c.abandonPromotion(m, "its data changed after it was selected")
 		return
 	}
-	if f.kind.coordinates() && c.mayPromote(m) == leads {
-		c.saveHandover(m)
+	if f.kind.coordinates() && c.checkLeadership(m) == leadershipHeld {
+		c.persistSwitchover(m)
 		return
 	}
-	if f.kind.coordinates() || f.handing.saving {
-		c.logLine(event.LevelNotice, fmt.Sprintf("Coordinated failover of '%s': switchover completed in %d ms", m.name, ms(c.now.Mono-f.handing.since)))
+	if f.kind.coordinates() || f.switchoverProgress.isRewritingConfig {
+		c.logLine(event.LevelNotice, fmt.Sprintf("Coordinated failover of '%s': switchover completed in %d ms", m.name, ms(c.now.Mono-f.switchoverProgress.since)))
 		m.assumeHandoverEnded() // its demotion needs no FAILOVER ABORT (G-35)
 	}
 	c.announcePromotion(m, r)
@@ -466,11 +466,11 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 // Rule: B-530, E-40.
 func (c *Core) announcePromotion(m *master, r *replica) {
 	f := &m.failover
-	c.tookOver(m, r)
+	c.scheduleEpochBumps(m, r)
 	m.copies.history.Observe(&r.info, bestcopy.Promotion)
 	c.holdIfPlanned(m, r, f.kind.isPlanned())
-	c.newConfiguration(m, f.epoch)
-	c.enter(m, stateReconfSlaves)
+	c.setConfigEpoch(m, f.epoch)
+	c.enterFailoverState(m, stateReconfSlaves)
 	if m.synchronous() {
 		c.recordPromotion(m, &r.instance, f.sync)
 	}
@@ -480,34 +480,34 @@ func (c *Core) announcePromotion(m *master, r *replica) {
 	c.event(event.PromotedSlave, &r.instance, "")
 	c.simulateCrash(afterPromotion)
 	c.event(event.FailoverStateReconfSlaves, &m.instance, "")
-	c.runReconfigScript(m, "leader", c.text(m.addr), c.text(r.addr))
+	c.runReconfigScript(m, "leader", c.announcedEndpoint(m.addr), c.announcedEndpoint(r.addr))
 	m.failover.demoteLater = m.synchronous() // a hello would wait for the pause, and the demotion behind it
-	c.helloAll(m)
-	c.demoteOld(m)
+	c.broadcastHello(m)
+	c.demoteOldMaster(m)
 	c.touch(&m.node)
 }
 
-// demoteOld makes the old master a replica of the new one without waiting for a parallel-syncs slot, because it may
+// demoteOldMaster makes the old master a replica of the new one without waiting for a parallel-syncs slot, because it may
 // still accept writes. If it is down, the command waits on its connection, so a process that was only stalled reads
 // it as soon as it resumes.
 //
 // Rule: E-57, W-13, R-17, G-51.
-func (c *Core) demoteOld(m *master) {
+func (c *Core) demoteOldMaster(m *master) {
 	f := &m.failover
 	// Until a majority has the record, another leader may keep the old master (SY-13).
-	unconfirmed := m.synchronous() && m.reportedOnThisConnection() && !c.ensureRecordConfirmed(m, m.link.cmd.triedAt)
+	unconfirmed := m.synchronous() && m.reportedOnThisConnection() && !c.ensureRecordConfirmed(m, m.link.cmd.dialedAt)
 	if f.demoteLater = unconfirmed; unconfirmed {
 		return
 	}
 	// The demotion takes over the pause, which ends after the writers are disconnected. When
 	// adopting, the pause may be that of a leader that died (G-24).
-	unpause := f.handing.paused || f.kind.adopts()
-	f.handing.paused = false
-	c.endAck(m)
-	// Without a connection, considerRole demotes it when it returns (E-57). A cluster node demotes itself. In
+	unpause := f.switchoverProgress.isPaused || f.kind.adopts()
+	f.switchoverProgress.isPaused = false
+	c.releaseSwitchover(m)
+	// Without a connection, repointIfStray demotes it when it returns (E-57). A cluster node demotes itself. In
 	// synchronous mode, INFO must first show which process is connected.
 	unidentified := m.synchronous() && !m.reportedOnThisConnection()
-	if m.link.cmd.state == connClosed || m.isNode() || unidentified {
+	if m.link.cmd.state == connClosed || m.isClusterNode() || unidentified {
 		return
 	}
 	c.changeRole(&m.instance, order{to: f.promoted.addr, unpause: unpause})

@@ -38,10 +38,10 @@ func (b *blockedClients) extraTime() time.Duration {
 
 // listAndAwaitBlockedClients reports whether the role change of m must wait, and sends CLIENT LIST when it is due.
 func (c *Core) listAndAwaitBlockedClients(m *master) bool {
-	h := &m.failover.handing
+	h := &m.failover.switchoverProgress
 	b := &h.blocked
 	switch {
-	case !h.paused:
+	case !h.isPaused:
 		// Without the pause, a client could be disconnected just as it is sent a popped element.
 		return false
 	case b.decided:
@@ -57,21 +57,21 @@ func (c *Core) listAndAwaitBlockedClients(m *master) bool {
 		c.disconnectUnlisted(m, fmt.Sprintf("the master has more than %d clients, which is too many to list", blocked.MaxListed))
 	default:
 		b.listedOn = m.link.cmd.id
-		c.sendNow(&m.link.cmd, pending{is: sendClientList, inst: &m.instance}, []string{m.rename("CLIENT"), "LIST", "TYPE", "normal"})
+		c.sendNow(&m.link.cmd, pending{kind: sendClientList, inst: &m.instance}, []string{m.commandName("CLIENT"), "LIST", "TYPE", "normal"})
 	}
 	return !b.decided
 }
 
 // clientListReply selects the clients to disconnect from m's reply to CLIENT LIST.
 func (c *Core) clientListReply(m *master, v resp.Value) {
-	h := &m.failover.handing
-	if !m.failover.awaitsHandover() || h.blocked.listedOn == 0 {
+	h := &m.failover.switchoverProgress
+	if !m.failover.awaitsSwitchover() || h.blocked.listedOn == 0 {
 		return
 	}
 	c.touch(&m.node)
-	h.leadEnd = c.now.Mono // this round trip must not abort a failover whose replica has caught up
+	h.minPauseEnd = c.now.Mono // this round trip must not abort a failover whose replica has caught up
 	if v.Kind == resp.Error {
-		c.disconnectUnlisted(m, "the master refused CLIENT LIST. Allow +client|list. It replied "+c.words(m.link, v.Str))
+		c.disconnectUnlisted(m, "the master refused CLIENT LIST. Allow +client|list. It replied "+c.printableError(m.link, v.Str))
 		return
 	}
 	ids := blocked.Select(v.Str)
@@ -81,19 +81,19 @@ func (c *Core) clientListReply(m *master, v resp.Value) {
 	}
 	h.blocked = blockedClients{decided: true, woken: h.blocked.atPause}
 	for _, id := range ids {
-		h.blocked.disconnect = append(h.blocked.disconnect, []string{m.rename("CLIENT"), "KILL", "ID", id})
+		h.blocked.disconnect = append(h.blocked.disconnect, []string{m.commandName("CLIENT"), "KILL", "ID", id})
 	}
 }
 
 // disconnectUnlisted decides without the list of clients: if any client was blocked, all are disconnected.
 func (c *Core) disconnectUnlisted(m *master, reason string) {
-	b := &m.failover.handing.blocked
+	b := &m.failover.switchoverProgress.blocked
 	b.listedOn, b.decided = 0, true
 	if b.atPause == 0 {
 		return
 	}
 	b.woken = m.info.Clients
-	b.disconnect = [][]string{{m.rename("CLIENT"), "KILL", "TYPE", "normal"}}
+	b.disconnect = [][]string{{m.commandName("CLIENT"), "KILL", "TYPE", "normal"}}
 	c.logLine(event.LevelWarning, fmt.Sprintf("Coordinated failover of '%s' disconnects all clients before the role change, not only the blocked ones, "+
 		"so writers may get -READONLY: %s", m.name, reason))
 }

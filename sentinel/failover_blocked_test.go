@@ -33,9 +33,9 @@ func TestEarlyDisconnectionsAndTheirTime(t *testing.T) {
 			m := w.c.masters[0]
 			m.link.cmd.state, m.link.cmd.id, m.replicas[0].info.ReplID = connUp, 1, "a"
 			m.info.Clients = int64(tc.clients)
-			m.failover = failover{state: stateWaitPromotion, kind: coordinated, promoted: m.replicas[0]}
-			h := &m.failover.handing
-			h.paused, h.target, h.blocked.atPause = true, replication.PositionOf(&m.replicas[0].info), int64(tc.blocked)
+			m.failover = failover{state: stateWaitPromotion, kind: kindCoordinated, promoted: m.replicas[0]}
+			h := &m.failover.switchoverProgress
+			h.isPaused, h.target, h.blocked.atPause = true, replication.PositionOf(&m.replicas[0].info), int64(tc.blocked)
 			usualLimit := m.failover.catchUpLimit()
 
 			if w.c.listAndAwaitBlockedClients(m) {

@@ -17,7 +17,7 @@ import (
 // needsReplyFrom reports whether r must reply before this attempt may promote it.
 func (f *failover) needsReplyFrom(r *replica) bool {
 	// A cluster node is promoted only if its cluster has lost the master too, and that command is withdrawn (CL-35).
-	if !f.kind.sparesTheMaster() || r.isNode() {
+	if !f.kind.endsOnRecovery() || r.isClusterNode() {
 		return false
 	}
 	// An error is a reply too. The promotion then shows whether the replica is usable (E-53).
@@ -27,8 +27,8 @@ func (f *failover) needsReplyFrom(r *replica) bool {
 // queryCandidate suspends the selection until r replies.
 func (c *Core) queryCandidate(m *master, r *replica) {
 	m.failover.awaited = r
-	if r.infoAsked < m.failover.stateSince {
-		c.askAnew(&r.instance)
+	if r.infoQueriedAt < m.failover.stateSince {
+		c.requestInfoNow(&r.instance)
 	}
 }
 
@@ -50,12 +50,12 @@ func (c *Core) awaitCandidate(m *master) bool {
 			return true
 		}
 		c.logLine(event.LevelWarning, "Not promoted: "+r.describe(c)+": it has not replied within failover-timeout")
-		c.noGoodReplica(m)
+		c.abortWithoutReplica(m)
 		return true
 	}
 	f.awaited = nil
 	// After a long wait, what the leader knows about the master and the other replicas is outdated.
-	if c.now.Mono-f.stateSince > selectAny {
+	if c.now.Mono-f.stateSince > replyWait {
 		c.restartSelection(m)
 	}
 	return false
@@ -65,7 +65,7 @@ func (c *Core) awaitCandidate(m *master) bool {
 func (c *Core) mayStillReply(m *master, r *replica) bool {
 	f := &m.failover
 	switch {
-	case r.gone, !f.needsReplyFrom(r):
+	case r.isDropped, !f.needsReplyFrom(r):
 		return false
 	case !r.connected() && r.link.refusedAt >= f.stateSince:
 		return false // its process has ended
@@ -80,10 +80,10 @@ func (c *Core) mayStillReply(m *master, r *replica) bool {
 // withdrawPromotions resets each connection on which a promotion has had no reply. That discards a command
 // which the network has not delivered yet.
 func (c *Core) withdrawPromotions(m *master) {
-	isPromotion := func(p pending) bool { return p.is == sendOrder && p.order.promotes() }
+	isPromotion := func(p pending) bool { return p.kind == sendOrder && p.order.promotes() }
 	for _, r := range m.replicas {
 		if slices.ContainsFunc(r.link.cmd.pending.all(), isPromotion) {
-			c.renewLink(r.link)
+			c.reconnectLink(r.link)
 		}
 	}
 }

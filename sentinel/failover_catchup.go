@@ -40,7 +40,7 @@ func (c *Core) needsCatchUp(m *master) bool {
 	if !m.failover.kind.waitsForCatchUp() || !m.usesLeases() {
 		return false
 	}
-	return !m.ofCluster() && m.role == replication.Master
+	return !m.belongsToCluster() && m.role == replication.Master
 }
 
 // catchUpEnd is when the wait ends: when the selection times out, or before the proxies stop holding their writers.
@@ -51,16 +51,16 @@ func (c *Core) catchUpEnd(m *master) time.Duration {
 // catchUpDue is when awaitCatchUp has work to do without an input.
 func (c *Core) catchUpDue(m *master) time.Duration {
 	if w := &m.failover.catchUp; w.waiting {
-		return c.nextOf(w.nextPoll, c.catchUpEnd(m))
+		return c.earliestFuture(w.nextPoll, c.catchUpEnd(m))
 	}
 	return farAway
 }
 
-// noteCatchUpTarget records the master's offset from the first INFO that was requested after the election. An earlier
+// recordCatchUpTarget records the master's offset from the first INFO that was requested after the election. An earlier
 // one could miss writes that proxies have acknowledged, and a loading server has no final offset.
 //
 // Rule: G-27.
-func (c *Core) noteCatchUpTarget(m *master, askedAt time.Duration) {
+func (c *Core) recordCatchUpTarget(m *master, askedAt time.Duration) {
 	f := &m.failover
 	isSinceElection := f.state >= stateSelectSlave && askedAt >= f.electedAt
 	if !isSinceElection || f.catchUp.target.Known() || m.info.Loading || !c.needsCatchUp(m) {
@@ -86,22 +86,22 @@ func (c *Core) awaitCatchUp(m *master) bool {
 	if r == nil || membersDecide || r.role == replication.Master || w.target.Missing(&r.info) == 0 {
 		return false
 	}
-	w.noteProgress(r, c.now.Mono)
+	w.recordProgress(r, c.now.Mono)
 	inTime := c.now.Mono < c.catchUpEnd(m)
-	gone := m.sourceGone(r)
+	gone := m.whyCannotCatchUp(r)
 	// Data that a dead master had sent may still be arriving.
 	isReceiving := w.target.Known() && r.info.LinkUp && r.info.ReplID == w.target.ReplID
 	switch {
 	case inTime && (gone == refusal.NoExcuse || isReceiving):
 		c.pollCatchUp(m, r)
 		return true
-	case gone != refusal.NoExcuse && f.want.to.Port == 0 && c.anyCaughtUp(m):
+	case gone != refusal.NoExcuse && f.manualOptions.to.Port == 0 && c.anyCaughtUp(m):
 		c.logLine(event.LevelNotice, fmt.Sprintf("Not promoted: %s: it is %s behind, and another replica has caught up", r.describe(c), plural.Count(int(w.target.Missing(&r.info)), "byte")))
 		r.tried = true
 		return c.awaitCatchUp(m)
 	case gone != refusal.NoExcuse:
 		w.excuse = gone
-	case f.want.force:
+	case f.manualOptions.force:
 		w.excuse = refusal.Forced
 	default:
 		c.logLine(event.LevelWarning, fmt.Sprintf("Failover of '%s' aborted after %d ms, the master is unchanged: %s. "+
@@ -115,8 +115,8 @@ func (c *Core) awaitCatchUp(m *master) bool {
 	return false
 }
 
-// noteProgress extends the wait for a candidate that is catching up, but not for a stalled one.
-func (w *catchUp) noteProgress(r *replica, now time.Duration) {
+// recordProgress extends the wait for a candidate that is catching up, but not for a stalled one.
+func (w *catchUp) recordProgress(r *replica, now time.Duration) {
 	if !w.target.Known() {
 		return
 	}
@@ -127,8 +127,8 @@ func (w *catchUp) noteProgress(r *replica, now time.Duration) {
 	w.missingBytes = missing
 }
 
-// sourceGone returns why r cannot get the missing writes from m, or NoExcuse if it still can.
-func (m *master) sourceGone(r *replica) refusal.Excuse {
+// whyCannotCatchUp returns why r cannot get the missing writes from m, or NoExcuse if it still can.
+func (m *master) whyCannotCatchUp(r *replica) refusal.Excuse {
 	w := &m.failover.catchUp
 	switch {
 	case m.sdown && !m.isUnreachableOnlyHere(), !m.connected() && m.link.refusedAt != never:
@@ -157,7 +157,7 @@ func (c *Core) pollCatchUp(m *master, r *replica) {
 	f.catchUp.waiting = true
 	if c.now.Mono >= f.catchUp.nextPoll {
 		f.catchUp.nextPoll = c.now.Mono + replication.HandoverPoll(c.now.Mono-f.stateSince)
-		c.askAnew(&r.instance)
+		c.requestInfoNow(&r.instance)
 	}
 }
 

@@ -24,13 +24,13 @@ func TestCatchUpWithoutTheMaster(t *testing.T) {
 		{"master is up", func(*master) {}, true, 0},
 		{"master is down", func(m *master) { m.sdown = true }, false, 1},
 		{"master restarted", func(m *master) { m.runID = "another" }, false, 1},
-		{"master is down, replica named", func(m *master) { m.sdown, m.failover.want.to = true, m.replicas[0].addr }, false, 0},
+		{"master is down, replica named", func(m *master) { m.sdown, m.failover.manualOptions.to = true, m.replicas[0].addr }, false, 0},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			w := alone(t, 2)
 			m, now := w.c.masters[0], w.now.Mono
 			m.sdown, m.link.refusedAt, m.proxiedUntil = false, never, now+time.Minute
-			m.failover = failover{state: stateSelectSlave, kind: byHand, stateSince: now}
+			m.failover = failover{state: stateSelectSlave, kind: kindManual, stateSince: now}
 			m.failover.catchUp = catchUp{target: replication.Position{ReplID: "a", Offset: 100}, runID: m.runID}
 			for k, r := range m.replicas {
 				r.info.ReplID, r.info.Offset, r.info.Priority, r.info.LinkUp = "a", int64(50+50*k), 1+k, false
@@ -50,12 +50,12 @@ func TestSelectionWaitsLongerForSlowServers(t *testing.T) {
 	wait, r := &m.failover.catchUp, m.replicas[0]
 	wait.target = replication.Position{ReplID: "a", Offset: 100}
 	r.info.ReplID, r.info.Offset = "a", 50
-	wait.noteProgress(r, now)
-	wait.noteProgress(r, now+time.Second)
+	wait.recordProgress(r, now)
+	wait.recordProgress(r, now+time.Second)
 	require.Equal(t, now+2*time.Second, w.c.selectEnd(m), "replication has stalled")
 
 	r.info.Offset++
-	wait.noteProgress(r, now+time.Second)
+	wait.recordProgress(r, now+time.Second)
 	require.Equal(t, now+3*time.Second, w.c.selectEnd(m), "the replica is catching up")
 
 	*wait = catchUp{}

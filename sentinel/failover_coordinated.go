@@ -16,64 +16,64 @@ import (
 // meanwhile, the two servers continue, and another Sentinel adopts the result (G-30). A replica acknowledges its offset
 // only once a second, so the leader shortens the pause by requesting acknowledgements.
 
-// handingOver is the progress of a coordinated failover. The zero value is none.
-type handingOver struct {
-	step     handoverStep
-	since    time.Duration        // when it began; TIMEOUT counts from here
-	accepted bool                 // the master has replied to the command of this step
-	ackLink  LinkID               // carries REPLCONF GETACK to the target replica
-	paused   bool                 // the master was sent CLIENT PAUSE, and did not refuse it
-	saving   bool                 // the target is the master now, and is rewriting its configuration
-	pausedAt time.Duration        // when CLIENT PAUSE was last sent
-	leadEnd  time.Duration        // when the pause has lasted for pauseLead
-	target   replication.Position // the master's, as reported after the command of this step (G-36)
-	blocked  blockedClients
+// switchover is the progress of a coordinated failover. The zero value is none.
+type switchover struct {
+	step              switchoverStep
+	since             time.Duration        // when it began; TIMEOUT counts from here
+	isAccepted        bool                 // the master has replied to the command of this step
+	ackLink           LinkID               // carries REPLCONF GETACK to the target replica
+	isPaused          bool                 // the master was sent CLIENT PAUSE, and did not refuse it
+	isRewritingConfig bool                 // the target is the master now, and is rewriting its configuration
+	pausedAt          time.Duration        // when CLIENT PAUSE was last sent
+	minPauseEnd       time.Duration        // when the pause has lasted for minPause
+	target            replication.Position // the master's, as reported after the command of this step (G-36)
+	blocked           blockedClients
 
 	// roundTrip is the longest estimate for either server during this failover. The estimates can
 	// also shrink, which would move the deadline ahead of its timer.
 	roundTrip time.Duration
 }
 
-// handoverStep is the last command that a coordinated failover has sent.
-type handoverStep uint8
+// switchoverStep is the last command that a coordinated failover has sent.
+type switchoverStep uint8
 
 const (
-	stepPausing   handoverStep = iota // CLIENT PAUSE to the master
-	stepFailover                      // FAILOVER to the master
-	stepDemoting                      // instead of FAILOVER: SLAVEOF to the master (G-36) …
-	stepPromoting                     // … then SLAVEOF NO ONE to the replica
+	stepPausing   switchoverStep = iota // CLIENT PAUSE to the master
+	stepFailover                        // FAILOVER to the master
+	stepDemoting                        // instead of FAILOVER: SLAVEOF to the master (G-36) …
+	stepPromoting                       // … then SLAVEOF NO ONE to the replica
 )
 
 const (
-	// handoverMargin is how far the master may exceed its TIMEOUT, which it checks only ten times a second.
-	handoverMargin = 500 * time.Millisecond
-	handoverLook   = 100 * time.Millisecond // the master's INFO period during a switchover (G-18)
-	// handoverRoundTrips covers the master's connection to the replica after the catch-up: TCP, TLS, the
+	// switchoverMargin is how far the master may exceed its TIMEOUT, which it checks only ten times a second.
+	switchoverMargin     = 500 * time.Millisecond
+	switchoverInfoPeriod = 100 * time.Millisecond // the master's INFO period during a switchover (G-18)
+	// switchoverRoundTrips covers the master's connection to the replica after the catch-up: TCP, TLS, the
 	// replication handshake, and the INFO that shows the result. That takes about eight.
-	handoverRoundTrips = 10
+	switchoverRoundTrips = 10
 	// catchUpRoundTrips is how late the leader can learn that the replica has caught up: one to read
 	// the master's offset, one for an INFO that was already in flight, and one for the next.
 	catchUpRoundTrips = 3
 )
 
-// awaitsHandover reports whether this Sentinel has begun a switchover whose result is not known yet.
-func (f *failover) awaitsHandover() bool {
+// awaitsSwitchover reports whether this Sentinel has begun a switchover whose result is not known yet.
+func (f *failover) awaitsSwitchover() bool {
 	return f.kind.coordinates() && f.state == stateWaitPromotion
 }
 
-// askToHandOver begins the switchover: it pauses the writers of m, opens the connection for acknowledgement requests,
+// beginSwitchover begins the switchover: it pauses the writers of m, opens the connection for acknowledgement requests,
 // and polls m for the offset at which it has paused.
 //
 // Rule: G-16, G-24.
-func (c *Core) askToHandOver(m *master) {
+func (c *Core) beginSwitchover(m *master) {
 	f := &m.failover
 	r := f.promoted
-	invariant.That(m.listed(r) != nil, "G-17", "switchover target %s is not listed by the master", r.name)
-	c.logLine(event.LevelNotice, fmt.Sprintf("Coordinated failover of '%s': pausing writes to switch to %s, with a timeout of %d ms", m.name, r.name, ms(f.want.timeout)))
-	f.handing.since = c.now.Mono
-	c.pauseWriters(m, pending{is: sendFailover, inst: &m.instance})
-	f.handing.ackLink = c.callAside(&r.instance, r.addr, "-ack", Dial{Timeout: f.want.timeout + handoverMargin, Mute: true})
-	c.askAfterCommand(&m.instance)
+	invariant.That(m.infoEntryOf(r) != nil, "G-17", "switchover target %s is not listed by the master", r.name)
+	c.logLine(event.LevelNotice, fmt.Sprintf("Coordinated failover of '%s': pausing writes to switch to %s, with a timeout of %d ms", m.name, r.name, ms(f.manualOptions.timeout)))
+	f.switchoverProgress.since = c.now.Mono
+	c.pauseWriters(m, pending{kind: sendFailover, inst: &m.instance})
+	f.switchoverProgress.ackLink = c.dialExtraConnection(&r.instance, r.addr, "-ack", Dial{Timeout: f.manualOptions.timeout + switchoverMargin, Mute: true})
+	c.requestInfoAfterCommand(&m.instance)
 }
 
 // sendFailover sends FAILOVER to m with the remaining timeout, if this Sentinel is still the leader.
@@ -82,93 +82,93 @@ func (c *Core) askToHandOver(m *master) {
 func (c *Core) sendFailover(m *master) {
 	f := &m.failover
 	// The master compares addresses as text, so the command must name the replica as the master's INFO does.
-	as := m.listed(f.promoted)
+	as := m.infoEntryOf(f.promoted)
 	if as == nil {
-		c.giveUpHandover(m, "the replica has disconnected from the master", false)
+		c.abortSwitchover(m, "the replica has disconnected from the master", false)
 		return
 	}
 	if m.connected() && c.confirmLeadOrAbort(m) {
 		left := max(1, ms(f.catchUpLimit()-c.now.Mono))
-		c.askMaster(m, stepFailover, m.rename("FAILOVER"), "TO", as.Host, itoa(as.Port), "TIMEOUT", itoa(int(left)))
+		c.sendRoleChange(m, stepFailover, m.commandName("FAILOVER"), "TO", as.Host, itoa(as.Port), "TIMEOUT", itoa(int(left)))
 	}
 }
 
-// askMaster disconnects the blocked clients of m, sends the command that ends its role, and polls
+// sendRoleChange disconnects the blocked clients of m, sends the command that ends its role, and polls
 // both servers for the result.
-func (c *Core) askMaster(m *master, step handoverStep, cmd ...string) {
+func (c *Core) sendRoleChange(m *master, step switchoverStep, cmd ...string) {
 	f := &m.failover
-	c.mustLead(&f.promoted.instance)
-	f.handing.step, f.handing.accepted, f.handing.target = step, false, replication.Position{}
+	c.assertLeadership(&f.promoted.instance)
+	f.switchoverProgress.step, f.switchoverProgress.isAccepted, f.switchoverProgress.target = step, false, replication.Position{}
 	f.sentAt = c.now.Mono
-	c.sendNow(&m.link.cmd, pending{is: sendFailover, inst: &m.instance}, append(slices.Clip(f.handing.blocked.disconnect), cmd)...)
-	c.askAfterCommand(&m.instance)
-	c.askAnew(&f.promoted.instance)
+	c.sendNow(&m.link.cmd, pending{kind: sendFailover, inst: &m.instance}, append(slices.Clip(f.switchoverProgress.blocked.disconnect), cmd)...)
+	c.requestInfoAfterCommand(&m.instance)
+	c.requestInfoNow(&f.promoted.instance)
 }
 
-// askForAck makes the switchover target acknowledge its offset to the master now. REPLCONF GETACK gets no reply, so on
+// requestReplicaAck makes the switchover target acknowledge its offset to the master now. REPLCONF GETACK gets no reply, so on
 // the command connection it would misalign the replies to later commands.
 //
 // Rule: G-18.
-func (c *Core) askForAck(r *replica) {
-	if f := &r.of.failover; r.promoted && f.awaitsHandover() && f.handing.ackLink != 0 {
-		c.emitNow(&Send{Link: f.handing.ackLink, Cmds: [][]string{{r.of.rename("REPLCONF"), "GETACK", "*"}}})
+func (c *Core) requestReplicaAck(r *replica) {
+	if f := &r.of.failover; r.promoted && f.awaitsSwitchover() && f.switchoverProgress.ackLink != 0 {
+		c.emitNow(&Send{Link: f.switchoverProgress.ackLink, Cmds: [][]string{{r.of.commandName("REPLCONF"), "GETACK", "*"}}})
 	}
 }
 
-// endAck releases what a coordinated failover holds: the connection for acknowledgement requests, and the pause on the
+// releaseSwitchover releases what a coordinated failover holds: the connection for acknowledgement requests, and the pause on the
 // master.
-func (c *Core) endAck(m *master) {
-	h := &m.failover.handing
+func (c *Core) releaseSwitchover(m *master) {
+	h := &m.failover.switchoverProgress
 	if h.ackLink != 0 {
 		c.emitNow(Hangup{Link: h.ackLink})
 		h.ackLink = 0
 	}
-	if h.paused {
+	if h.isPaused {
 		c.unpause(&m.instance)
-		h.paused = false
+		h.isPaused = false
 	}
 }
 
-// failoverReply handles the reply of m to the command of the current step. A refused pause only causes a warning,
+// handleSwitchoverReply handles the reply of m to the command of the current step. A refused pause only causes a warning,
 // because no write depends on it. Any other error aborts the switchover.
 //
 // Rule: G-20, G-24.
-func (c *Core) failoverReply(m *master, v resp.Value) {
+func (c *Core) handleSwitchoverReply(m *master, v resp.Value) {
 	f := &m.failover
-	h := &f.handing
-	if !f.awaitsHandover() {
+	h := &f.switchoverProgress
+	if !f.awaitsSwitchover() {
 		return
 	}
 	c.touch(&m.node)
 	switch {
 	case v.Kind != resp.Error && h.step == stepPausing:
-		h.accepted, h.leadEnd = true, c.now.Mono+pauseLead
+		h.isAccepted, h.minPauseEnd = true, c.now.Mono+minPause
 	case v.Kind != resp.Error:
-		f.handing.accepted = true
+		f.switchoverProgress.isAccepted = true
 	case h.step == stepPausing:
 		c.logLine(event.LevelWarning, fmt.Sprintf("Coordinated failover of '%s': the master refused CLIENT PAUSE, so its writers may get -READONLY and its blocked clients -UNBLOCKED. "+
-			"Allow +client|pause and +client|unpause. It replied %s", m.name, c.words(m.link, v.Str)))
-		h.accepted, h.paused = true, false
+			"Allow +client|pause and +client|unpause. It replied %s", m.name, c.printableError(m.link, v.Str)))
+		h.isAccepted, h.isPaused = true, false
 	default:
 		h.step = stepPausing // the rejected command changed nothing, so nothing must be undone
-		c.giveUpHandover(m, "the master replied "+c.words(m.link, v.Str), false)
+		c.abortSwitchover(m, "the master replied "+c.printableError(m.link, v.Str), false)
 	}
 }
 
-// considerHandover handles an INFO reply of m that was requested at askedAt. During a switchover, it records the offset
+// applyInfoToSwitchover handles an INFO reply of m that was requested at replyRequestedAt. During a switchover, it records the offset
 // that the target must reach, or detects that FAILOVER has timed out. After an aborted one, it repeats FAILOVER ABORT
 // until m reports no FAILOVER, because the writers of m stay paused until then.
 //
 // Rule: G-20, G-21.
-func (c *Core) considerHandover(m *master, askedAt time.Duration) {
+func (c *Core) applyInfoToSwitchover(m *master, askedAt time.Duration) {
 	f := &m.failover
-	c.noteCatchUpTarget(m, askedAt)
+	c.recordCatchUpTarget(m, askedAt)
 	over := m.info.Failover <= replication.NoFailover
-	if f.awaitsHandover() {
-		switch h := &f.handing; {
-		case !h.accepted || askedAt < f.sentAt: // this INFO may predate the command
+	if f.awaitsSwitchover() {
+		switch h := &f.switchoverProgress; {
+		case !h.isAccepted || askedAt < f.sentAt: // this INFO may predate the command
 		case h.step == stepFailover && over && m.role == replication.Master:
-			c.giveUpHandover(m, textNotCaughtUp, false)
+			c.abortSwitchover(m, textNotCaughtUp, false)
 		case h.step == stepPausing, h.step == stepDemoting && m.role == replication.Replica:
 			if !h.target.Known() {
 				h.blocked.atPause = m.info.BlockedClients
@@ -178,125 +178,125 @@ func (c *Core) considerHandover(m *master, askedAt time.Duration) {
 		return
 	}
 	switch {
-	case m.abortedAt == never || askedAt < m.abortedAt: // no abort is pending, or this INFO predates it
+	case m.abortSentAt == never || askedAt < m.abortSentAt: // no abort is pending, or this INFO predates it
 	case over:
-		m.abortedAt = never
+		m.abortSentAt = never
 	default:
-		c.abortFailover(m)
+		c.sendFailoverAbort(m)
 	}
 }
 
-// saveHandover makes the new master rewrite its configuration, and continues as an ordinary promotion.
+// persistSwitchover makes the new master rewrite its configuration, and continues as an ordinary promotion.
 // If it were announced first, a slow disk would make it look down and cause another failover.
 //
 // Rule: G-19.
-func (c *Core) saveHandover(m *master) {
+func (c *Core) persistSwitchover(m *master) {
 	f := &m.failover
 	r := f.promoted
-	if f.handing.step != stepPromoting { // that step includes the rewrite
+	if f.switchoverProgress.step != stepPromoting { // that step includes the rewrite
 		c.sendOrder(&r.instance, replication.Addr{})
 	}
-	f.kind, f.handing.saving = byHand, true
-	f.sentOne, f.sentAt = true, c.now.Mono
-	f.want.coordinated = false
+	f.kind, f.switchoverProgress.isRewritingConfig = kindManual, true
+	f.promotionWasSent, f.sentAt = true, c.now.Mono
+	f.manualOptions.coordinated = false
 	r.promotionSent = sentPromotion{at: c.now.Mono, on: r.link.cmd.id, runID: r.runID}
-	c.askAnew(&r.instance)
-	c.askAnew(&m.instance)
+	c.requestInfoNow(&r.instance)
+	c.requestInfoNow(&m.instance)
 }
 
 const textNotCaughtUp = "the replica did not catch up in time"
 
 // catchUpLimit is when the replica must have caught up with the paused master.
 func (f *failover) catchUpLimit() time.Duration {
-	return f.handing.since + f.want.timeout + f.handing.blocked.extraTime()
+	return f.switchoverProgress.since + f.manualOptions.timeout + f.switchoverProgress.blocked.extraTime()
 }
 
 // awaitsReplica reports whether no reply of the master is pending, so only the replica's offset is awaited.
-func (h *handingOver) awaitsReplica() bool {
-	return h.accepted && h.blocked.listedOn == 0 && (h.step == stepPausing || h.step == stepDemoting)
+func (h *switchover) awaitsReplica() bool {
+	return h.isAccepted && h.blocked.listedOn == 0 && (h.step == stepPausing || h.step == stepDemoting)
 }
 
-// handoverEnd is when the current step times out. It allows for the round trips that the leader needs to see the
+// switchoverDeadline is when the current step times out. It allows for the round trips that the leader needs to see the
 // result.
-func (f *failover) handoverEnd() time.Duration {
-	if f.handing.step == stepPausing && f.handing.awaitsReplica() {
-		return max(f.catchUpLimit()+catchUpRoundTrips*f.handing.roundTrip, f.handing.leadEnd+1)
+func (f *failover) switchoverDeadline() time.Duration {
+	if f.switchoverProgress.step == stepPausing && f.switchoverProgress.awaitsReplica() {
+		return max(f.catchUpLimit()+catchUpRoundTrips*f.switchoverProgress.roundTrip, f.switchoverProgress.minPauseEnd+1)
 	}
-	return max(f.catchUpLimit(), f.sentAt) + handoverMargin + handoverRoundTrips*f.handing.roundTrip
+	return max(f.catchUpLimit(), f.sentAt) + switchoverMargin + switchoverRoundTrips*f.switchoverProgress.roundTrip
 }
 
-// watchHandover takes the next step of a coordinated failover, or aborts one that does not end.
+// stepSwitchover takes the next step of a coordinated failover, or aborts one that does not end.
 //
 // Rule: G-20, G-23.
-func (c *Core) watchHandover(m *master) {
+func (c *Core) stepSwitchover(m *master) {
 	f := &m.failover
 	r := f.promoted
-	f.handing.roundTrip = max(f.handing.roundTrip, r.link.rtt, m.link.rtt)
+	f.switchoverProgress.roundTrip = max(f.switchoverProgress.roundTrip, r.link.rtt, m.link.rtt)
 	gone := r.sdown || !r.connected() && r.link.refusedAt > f.sentAt
 	hasMasterSwitched := m.role == replication.Replica && m.info.Failover == replication.NoFailover && m.infoAt > f.sentAt
 	switch {
 	// The group has no master now, so the next best replica is promoted as in a plain manual failover.
-	case gone && f.handing.step == stepFailover && hasMasterSwitched:
-		c.endAck(m)
-		f.kind, f.want, f.sentOne = byHand, failoverRequest{}, true
-		c.tryNext(m, "it became unreachable after the master had switched over to it")
+	case gone && f.switchoverProgress.step == stepFailover && hasMasterSwitched:
+		c.releaseSwitchover(m)
+		f.kind, f.manualOptions, f.promotionWasSent = kindManual, failoverRequest{}, true
+		c.abandonPromotion(m, "it became unreachable after the master had switched over to it")
 	case gone:
-		c.giveUpHandover(m, "the replica is unreachable", true)
+		c.abortSwitchover(m, "the replica is unreachable", true)
 	case r.role == replication.Master: // its next INFO completes the switchover
-	case c.now.Mono < f.handoverEnd():
-		c.continueHandover(m)
+	case c.now.Mono < f.switchoverDeadline():
+		c.continueSwitchover(m)
 	case !m.connected():
-		c.giveUpHandover(m, "the master is unreachable", true)
-	case f.handing.awaitsReplica():
-		c.giveUpHandover(m, textNotCaughtUp, false)
+		c.abortSwitchover(m, "the master is unreachable", true)
+	case f.switchoverProgress.awaitsReplica():
+		c.abortSwitchover(m, textNotCaughtUp, false)
 	default:
-		c.giveUpHandover(m, fmt.Sprintf("timed out after %d ms", ms(c.now.Mono-f.handing.since)), true)
+		c.abortSwitchover(m, fmt.Sprintf("timed out after %d ms", ms(c.now.Mono-f.switchoverProgress.since)), true)
 	}
 }
 
-// continueHandover renews the pause and sends the next command of a switchover that has not timed out.
+// continueSwitchover renews the pause and sends the next command of a switchover that has not timed out.
 //
 // Rule: G-17, G-24, G-36, G-38.
-func (c *Core) continueHandover(m *master) {
+func (c *Core) continueSwitchover(m *master) {
 	f := &m.failover
-	h := &f.handing
-	if c.now.Mono >= m.renewalDue() {
+	h := &f.switchoverProgress
+	if c.now.Mono >= m.pauseRenewalDue() {
 		c.pauseWriters(m, pending{})
 	}
 	switch {
-	case f.again:
+	case f.mustResendAlone:
 		c.promoteAlone(m)
-	case !h.accepted || c.now.Mono < h.leadEnd: // the master has not replied, or active writers may not have blocked yet
+	case !h.isAccepted || c.now.Mono < h.minPauseEnd: // the master has not replied, or active writers may not have blocked yet
 	case h.step == stepDemoting:
 		c.switchRoles(m)
 	case h.step != stepPausing: // the last command has been sent
 	case c.listAndAwaitBlockedClients(m), c.awaitsDNSCheck(m): // both must finish before the role changes
-	case h.paused && (m.failoverEndsPause() || c.switchesWithoutDNS(m)):
+	case h.isPaused && (m.failoverEndsPause() || c.switchesWithoutDNS(m)):
 		c.switchRoles(m)
 	default:
 		c.sendFailover(m)
 	}
 }
 
-// handoverDue is when watchHandover has work to do without an input.
-func (c *Core) handoverDue(m *master) time.Duration {
+// switchoverDue is when stepSwitchover has work to do without an input.
+func (c *Core) switchoverDue(m *master) time.Duration {
 	f := &m.failover
 	if f.promoted.role == replication.Master {
 		return farAway
 	}
-	return min(f.handoverEnd(), m.renewalDue(), c.nextOf(f.handing.leadEnd))
+	return min(f.switchoverDeadline(), m.pauseRenewalDue(), c.earliestFuture(f.switchoverProgress.minPauseEnd))
 }
 
-// giveUpHandover aborts a coordinated failover and leaves m as the master, undoing its demotion if necessary. abort
+// abortSwitchover aborts a coordinated failover and leaves m as the master, undoing its demotion if necessary. abort
 // says that m may still be running FAILOVER, which must then be aborted too. This counts as a failure of neither the
 // replica nor this Sentinel, so another attempt may start immediately.
 //
 // Rule: G-20.
-func (c *Core) giveUpHandover(m *master, why string, abort bool) {
+func (c *Core) abortSwitchover(m *master, why string, abort bool) {
 	f := &m.failover
 	c.logLine(event.LevelWarning, "Coordinated failover of '"+m.name+"' aborted: "+why)
-	step := f.handing.step
-	if step == stepFailover && f.handing.accepted || step == stepPromoting {
+	step := f.switchoverProgress.step
+	if step == stepFailover && f.switchoverProgress.isAccepted || step == stepPromoting {
 		f.promoted.unconfirmedPromotion = true // it may still become a master
 	}
 	if step >= stepDemoting {
@@ -306,18 +306,18 @@ func (c *Core) giveUpHandover(m *master, why string, abort bool) {
 	c.event(event.FailoverAbortSlaveTimeout, &m.instance, "")
 	c.endAttempt(m)
 	if abort {
-		c.abortFailover(m)
+		c.sendFailoverAbort(m)
 	}
 }
 
-// abortFailover sends FAILOVER ABORT to m and polls it for the result. That is safe if the replica has become the
+// sendFailoverAbort sends FAILOVER ABORT to m and polls it for the result. That is safe if the replica has become the
 // master meanwhile: m then replies with an error, and nothing changes.
 //
 // Rule: G-21.
-func (c *Core) abortFailover(m *master) {
-	m.abortedAt = c.now.Mono
+func (c *Core) sendFailoverAbort(m *master) {
+	m.abortSentAt = c.now.Mono
 	if m.link.cmd.state != connClosed {
-		c.sendNow(&m.link.cmd, pending{}, []string{m.rename("FAILOVER"), "ABORT"})
-		c.askAfterCommand(&m.instance)
+		c.sendNow(&m.link.cmd, pending{}, []string{m.commandName("FAILOVER"), "ABORT"})
+		c.requestInfoAfterCommand(&m.instance)
 	}
 }

@@ -34,7 +34,7 @@ const adoptedFromFormat = "1;"
 // target of a migration: a single server that has never been seen as the master of a group.
 func (c *Core) seedLeftFor(m *master, addr replication.Addr) leftSeed {
 	switch {
-	case m.copies.history.Known(), m.ofCluster(), m.wantsSync(), c.expectsSupervisors(m):
+	case m.copies.history.Known(), m.belongsToCluster(), m.wantsSync(), c.expectsSupervisors(m):
 		return leftSeed{}
 	case len(m.replicas) > 0, addr.Same(m.addr), !bestcopy.MayBeSingleTarget(&m.info):
 		return leftSeed{}
@@ -47,8 +47,8 @@ func (r *replica) isWitnessedSeed() bool {
 	return r.of.left.isWitnessed && r.addr.Same(r.of.left.addr)
 }
 
-// considerCutOver records when an operator has promoted the configured server. It runs after each INFO of r.
-func (c *Core) considerCutOver(m *master, r *replica) {
+// detectCutOver records when an operator has promoted the configured server. It runs after each INFO of r.
+func (c *Core) detectCutOver(m *master, r *replica) {
 	if !r.isWitnessedSeed() {
 		return
 	}
@@ -89,7 +89,7 @@ func (c *Core) followCutOver(m *master, r *replica) {
 	f := &m.failover
 	if r.infoAt <= f.electedAt {
 		if c.now.Mono >= c.selectEnd(m) {
-			c.noGoodReplica(m)
+			c.abortWithoutReplica(m)
 		}
 		return
 	}
@@ -119,13 +119,13 @@ func (c *Core) forgetSource(m *master) {
 	for len(m.replicas) > 0 {
 		c.removeReplica(m, m.replicas[0])
 	}
-	m.former = nil
+	m.formerAddrs = nil
 }
 
 // savedAdoptedFrom returns the value of adopted-from for the state file, so that a restarted Sentinel does not demote
 // the configured server after a cutover. It is "" once another switch has begun.
 func (c *Core) savedAdoptedFrom(m *master) string {
-	if !m.left.isWitnessed || !m.current().Same(m.addr) {
+	if !m.left.isWitnessed || !m.announcedAddr().Same(m.addr) {
 		return ""
 	}
 	return adoptedFromFormat + c.replicaName(m.left.addr)
@@ -138,7 +138,7 @@ func (c *Core) loadAdoptedFrom(m *master) {
 		return
 	}
 	for _, e := range conf.AddressList(name).Endpoints() {
-		addr, ok := c.address(e.Host, e.Port)
+		addr, ok := c.addressOrLookup(e.Host, e.Port)
 		if ok && !addr.Same(m.addr) {
 			m.left = leftSeed{addr: addr, isWitnessed: true}
 		}

@@ -19,7 +19,7 @@ import (
 
 const (
 	// diskSwitchoverTurn separates the Sentinels' attempts. They see a stall up to one poll apart.
-	diskSwitchoverTurn = fastInfo
+	diskSwitchoverTurn = fastInfoPeriod
 	// diskSwitchoverRetry is the pause between attempts. Each election pauses the clients, so it
 	// doubles that pause, up to maxDiskSwitchoverDoublings times.
 	diskSwitchoverRetry        = 5 * time.Second
@@ -49,29 +49,29 @@ func (c *Core) stepDiskSwitchover(m *master) {
 	if s.nextAt == 0 {
 		s.nextAt = c.now.Mono + time.Duration(c.diskSwitchoverRank(m))*diskSwitchoverTurn
 	}
-	if c.now.Mono < s.nextAt || len(c.preparations) >= preparationMost {
+	if c.now.Mono < s.nextAt || len(c.preparations) >= maxPreparations {
 		return
 	}
 	s.nextAt = c.now.Mono + diskSwitchoverRetry
-	c.prepare(m, 0, m.diskSwitchoverRequest())
+	c.prepareFailover(m, 0, m.diskSwitchoverRequest())
 }
 
 func (m *master) diskSwitchoverRequest() failoverRequest {
-	return failoverRequest{coordinated: true, stalledDisk: true, timeout: selectMax}.adaptedTo(m)
+	return failoverRequest{coordinated: true, stalledDisk: true, timeout: selectionTimeout}.adaptedTo(m)
 }
 
-// leavesStalledDisk reports whether a stalled disk causes a switchover. Only these groups guarantee a bound on data
+// switchesOnStalledDisk reports whether a stalled disk causes a switchover. Only these groups guarantee a bound on data
 // loss.
-func (m *master) leavesStalledDisk() bool { return m.synchronous() || m.process.supervised }
+func (m *master) switchesOnStalledDisk() bool { return m.synchronous() || m.process.supervised }
 
 // wantsDiskSwitchover reports whether the stall justifies a switchover now, and a replica is eligible for it.
 func (c *Core) wantsDiskSwitchover(m *master) bool {
 	switch {
-	case !m.leavesStalledDisk(), m.isOnlyWatched(), !m.process.fsyncs.Persistent():
+	case !m.switchesOnStalledDisk(), m.isMonitorOnly(), !m.process.fsyncs.Persistent():
 		return false
 	case m.sdown, m.failover.state != stateNone, m.ballot.Unfinished(m.configEpoch):
 		return false // another election may replace the master
-	case c.now.Mono < c.heldUntil(m), !c.enoughGood(m):
+	case c.now.Mono < c.heldUntil(m), !c.hasEnoughGoodReplicas(m):
 		return false // the operator's limits on automatic failovers apply
 	case c.disk.Stalled, c.votersWithoutStalledDisks(m) < quorum.Need(m.voters(), m.options.Quorum):
 		return false // a Sentinel that cannot save its vote stops granting leases, and the group would stop
@@ -83,7 +83,7 @@ func (c *Core) wantsDiskSwitchover(m *master) bool {
 // votersWithoutStalledDisks estimates how many Sentinels can still save a vote. It assumes that each stalled server
 // shares its disk with one Sentinel. Different addresses do not rule that out, for example in containers.
 func (c *Core) votersWithoutStalledDisks(m *master) int {
-	voters := c.usable(m)
+	voters := c.usableSentinels(m)
 	m.eachServer(func(i *instance) {
 		alreadyDown := slices.ContainsFunc(m.peers, func(p *peer) bool { return p.sdown && i.addr.HasIP(p.addr.IP) })
 		if i.process.fsyncs.Stalled() && !alreadyDown {
@@ -96,7 +96,7 @@ func (c *Core) votersWithoutStalledDisks(m *master) int {
 // diskSwitchoverRank orders the Sentinels by ID, so that they do not split the vote. Those on the master's host come
 // last, because they may share its stalled disk.
 func (c *Core) diskSwitchoverRank(m *master) (rank int) {
-	if m.addr.HasIP(c.announcedHost()) || c.ownIPs[m.addr.IP] {
+	if m.addr.HasIP(c.announcedHost()) || c.localIPs[m.addr.IP] {
 		rank = m.voters()
 	}
 	for _, p := range m.peers {
@@ -107,10 +107,10 @@ func (c *Core) diskSwitchoverRank(m *master) (rank int) {
 	return rank
 }
 
-// givesWayToRival reports whether this Sentinel's switchover has split the vote with a peer that has a
+// yieldsToRival reports whether this Sentinel's switchover has split the vote with a peer that has a
 // lower ID. Only that peer tries another epoch. If both did, they would split each one.
-func (c *Core) givesWayToRival(m *master) bool {
-	return m.failover.want.isOwn() && slices.ContainsFunc(m.peers, func(p *peer) bool {
+func (c *Core) yieldsToRival(m *master) bool {
+	return m.failover.manualOptions.isOwn() && slices.ContainsFunc(m.peers, func(p *peer) bool {
 		isRival := p.leader == quorum.RunID(p.runID) && p.leaderEpoch >= m.failover.epoch
 		return isRival && p.runID < c.myID
 	})
@@ -123,7 +123,7 @@ func (c *Core) startDiskSwitchover(m *master, want failoverRequest, obstacle ref
 		return // the disk has recovered, or a peer was first
 	}
 	if obstacle != nil {
-		c.note(&m.instance, "has a stalled disk, but a coordinated failover is not possible", obstacle.String())
+		c.logRoleChangeError(&m.instance, "has a stalled disk, but a coordinated failover is not possible", obstacle.String())
 		return
 	}
 	s := &m.diskSwitchover
@@ -140,6 +140,6 @@ func (i *instance) withoutStalledRewrite(cmds [][]string) [][]string {
 	if !i.of.synchronous() || !i.process.fsyncs.Stalled() {
 		return cmds
 	}
-	rewrite := []string{i.of.rename("CONFIG"), "REWRITE"}
+	rewrite := []string{i.of.commandName("CONFIG"), "REWRITE"}
 	return slices.DeleteFunc(cmds, func(cmd []string) bool { return slices.Equal(cmd, rewrite) })
 }

@@ -8,19 +8,19 @@ import (
 	"gosentinel/sentinel/internal/problems"
 )
 
-// hearDispute handles a hello in which p announces another master in this Sentinel's config epoch. Neither
+// noteConflictingHello handles a hello in which p announces another master in this Sentinel's config epoch. Neither
 // configuration can replace the other, so if the conflict lasts for a publish period, an election must settle it in a
 // new epoch.
 //
 // Rule: E-80, S-7.
-func (c *Core) hearDispute(m *master, p *peer) {
-	if p.mute() {
+func (c *Core) noteConflictingHello(m *master, p *peer) {
+	if p.isDisplaced() {
 		return
 	}
-	announced := replication.Join(p.said.addr.Shown(c.announceHostnames), p.said.addr.Port)
+	announced := replication.Join(p.announcedConfig.addr.Shown(c.announceHostnames), p.announcedConfig.addr.Port)
 	if m.configEpoch == 0 {
 		// No failover has happened, so the configuration files differ. Only an operator knows which is right.
-		c.complain(p.link, problems.Address, m.name, "announces %s as the master, but this Sentinel has a different address and both have config epoch 0. Correct the sentinel monitor line on one of them",
+		c.reportProblem(p.link, problems.Address, m.name, "announces %s as the master, but this Sentinel has a different address and both have config epoch 0. Correct the sentinel monitor line on one of them",
 			announced)
 		return
 	}
@@ -30,8 +30,8 @@ func (c *Core) hearDispute(m *master, p *peer) {
 		c.logLine(event.LevelWarning, fmt.Sprintf("%s announces a conflicting master %s for config epoch %d", p.describe(c), announced, m.configEpoch))
 		return
 	}
-	if c.now.Mono-p.disputeAt >= c.params.PublishPeriod && m.disputed == never {
-		m.disputed = c.now.Mono
+	if c.now.Mono-p.disputeAt >= c.params.PublishPeriod && m.disputedSince == never {
+		m.disputedSince = c.now.Mono
 		c.touch(&m.node)
 	}
 }
@@ -39,7 +39,7 @@ func (c *Core) hearDispute(m *master, p *peer) {
 // stillDisputed reports whether a peer still announces another master in this Sentinel's config epoch.
 func (m *master) stillDisputed() bool {
 	for _, p := range m.peers {
-		if p.disputeAt != never && !p.mute() && p.said.epoch == m.configEpoch && !p.said.addr.Same(m.addr) {
+		if p.disputeAt != never && !p.isDisplaced() && p.announcedConfig.epoch == m.configEpoch && !p.announcedConfig.addr.Same(m.addr) {
 			return true
 		}
 	}
@@ -60,7 +60,7 @@ func (c *Core) resolveDispute(m *master) {
 		// confirmLeadOrAbort may already have ended the attempt and published the reason.
 		if m.failover.state != stateNone {
 			c.event(event.FailoverAbortNoGoodSlave, &m.instance, "")
-			c.attemptFailed(m, m.timing(c).AttemptPause())
+			c.endFailedAttempt(m, m.timing(c).AttemptPause())
 		}
 		return
 	}
@@ -69,22 +69,22 @@ func (c *Core) resolveDispute(m *master) {
 		c.confirmMaster(m)
 		return
 	}
-	c.newConfiguration(m, m.failover.epoch)
+	c.setConfigEpoch(m, m.failover.epoch)
 	c.event(event.FailoverEnd, &m.instance, "")
-	c.recordAndSaySwitch(m, c.text(m.addr), c.text(to))
+	c.recordAndPublishSwitch(m, c.announcedEndpoint(m.addr), c.announcedEndpoint(to))
 	c.switchMaster(m, to, "")
 }
 
 // confirmMaster ends an attempt by giving the same address the attempt's epoch. Peers that had
 // another address switch to it (B-432).
 func (c *Core) confirmMaster(m *master) {
-	c.newConfiguration(m, m.failover.epoch)
+	c.setConfigEpoch(m, m.failover.epoch)
 	c.event(event.FailoverEnd, &m.instance, "")
 	c.endAttempt(m)
 	c.reportConfirmed(m)
 	c.dropHeldNotifications(m)
 	c.publishView(m)
-	c.helloAll(m)
+	c.broadcastHello(m)
 }
 
 // claim is an instance that is announced as the master, and the number of voters that announce it in this Sentinel's
@@ -104,22 +104,22 @@ func (c *Core) bestClaim(m *master) (best *instance, awaited bool) {
 	var masters, others claim
 	hasUnreported := false
 	consider := func(addr replication.Addr) {
-		i, votes := m.instanceAt(addr), m.announcers(addr)
+		i, votes := m.instanceAt(addr), m.countAnnouncers(addr)
 		switch {
 		case i == nil || !i.connected() || i.infoAt <= m.failover.electedAt:
 			awaited = awaited || i != nil && i.connected()
 			// A server without fresh INFO may be the only master, so no replica is selected in its place.
 			hasUnreported = hasUnreported || votes > 0
 		case i.info.Role == replication.Master:
-			masters.take(i, votes)
+			masters.keepBetter(i, votes)
 		case votes > 0:
-			others.take(i, votes)
+			others.keepBetter(i, votes)
 		}
 	}
 	consider(m.addr)
 	for _, p := range m.peers {
-		if !p.mute() {
-			consider(p.said.addr)
+		if !p.isDisplaced() {
+			consider(p.announcedConfig.addr)
 		}
 	}
 	if masters.i == nil && !hasUnreported {
@@ -128,23 +128,23 @@ func (c *Core) bestClaim(m *master) (best *instance, awaited bool) {
 	return masters.i, awaited
 }
 
-// take replaces c if i has more votes, or as many and wins the tie-break.
+// keepBetter replaces c if i has more votes, or as many and wins the tie-break.
 //
 // Rule: E-80.
-func (c *claim) take(i *instance, votes int) {
+func (c *claim) keepBetter(i *instance, votes int) {
 	if c.i == nil || votes > c.votes || votes == c.votes && i.claimsBetter(c.i) {
 		*c = claim{i, votes}
 	}
 }
 
-// announcers counts the voters, including this Sentinel, that announce addr in its config epoch.
-func (m *master) announcers(addr replication.Addr) int {
+// countAnnouncers counts the voters, including this Sentinel, that announce addr in its config epoch.
+func (m *master) countAnnouncers(addr replication.Addr) int {
 	n := 0
 	if addr.Same(m.addr) {
 		n++
 	}
 	for _, p := range m.peers {
-		if !p.mute() && p.said.epoch == m.configEpoch && p.said.addr.Same(addr) {
+		if !p.isDisplaced() && p.announcedConfig.epoch == m.configEpoch && p.announcedConfig.addr.Same(addr) {
 			n++
 		}
 	}
@@ -173,8 +173,8 @@ func (i *instance) claimsBetter(o *instance) bool {
 
 // endSettledDispute ends the dispute once no peer announces a conflicting address.
 func (m *master) endSettledDispute() {
-	if m.disputed != never && !m.stillDisputed() {
-		m.disputed = never
+	if m.disputedSince != never && !m.stillDisputed() {
+		m.disputedSince = never
 	}
 }
 

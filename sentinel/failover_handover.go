@@ -19,10 +19,10 @@ import (
 
 // handoverState tracks a master that runs a FAILOVER command or is being made a master again.
 type handoverState struct {
-	handing      replication.FailoverState // master_failover_state in the latest INFO
-	handingSince time.Duration             // when that state last changed
-	abortedAt    time.Duration             // when FAILOVER ABORT was sent; never = no abort awaits confirmation
-	reinstated   bool                      // it was sent SLAVEOF NO ONE, and has not reported the master role yet
+	serverFailover      replication.FailoverState // master_failover_state in the latest INFO
+	serverFailoverSince time.Duration             // when that state last changed
+	abortSentAt         time.Duration             // when FAILOVER ABORT was sent; never = no abort awaits confirmation
+	reinstated          bool                      // it was sent SLAVEOF NO ONE, and has not reported the master role yet
 }
 
 // successor returns the replica that has replaced m as the master, or nil.
@@ -35,11 +35,11 @@ func (c *Core) successor(m *master) *replica {
 	return c.automaticDecision(m).successor
 }
 
-// followSince is from when an election is needed to adopt the successor of m, or never. The delays give a live leader
+// adoptSuccessorSince is from when an election is needed to adopt the successor of m, or never. The delays give a live leader
 // time to announce its own switchover.
 //
 // Rule: G-32, E-82.
-func (c *Core) followSince(m *master) time.Duration {
+func (c *Core) adoptSuccessorSince(m *master) time.Duration {
 	r := c.successor(m)
 	if r == nil {
 		return never
@@ -53,11 +53,11 @@ func (c *Core) followSince(m *master) time.Duration {
 		return r.roleSince + adoptAfter
 	case m.shard != nil:
 		return r.roleSince
-	case m.ofCluster() && m.odown:
+	case m.belongsToCluster() && m.odown:
 		return max(m.odownSince, r.roleSince)
-	case m.ofCluster():
+	case m.belongsToCluster():
 		return since
-	case c.now.Mono-m.infoAt > 2*fastInfo:
+	case c.now.Mono-m.infoAt > 2*fastInfoPeriod:
 		return never // m is unresponsive, and the ordinary failover prefers the successor (G-34)
 	case c.now.Mono < c.foreignLeaderEnd(m):
 		return since + foreignAdoptAfter
@@ -68,22 +68,22 @@ func (c *Core) followSince(m *master) time.Duration {
 	return since + adoptAfter
 }
 
-// mostEchoes bounds how many of this Sentinel's hellos are expected back on a channel. Those that are published while
+// maxPendingEchoes bounds how many of this Sentinel's hellos are expected back on a channel. Those that are published while
 // it is not subscribed never return.
-const mostEchoes = 2
+const maxPendingEchoes = 2
 
-// hearEcho handles one of this Sentinel's own hellos, received on a master's channel. The Sentinel publishes on every
+// handleOwnHello handles one of this Sentinel's own hellos, received on a master's channel. The Sentinel publishes on every
 // server, and a replica relays what is published on its master. An extra echo therefore suggests that the master has
 // become a replica. An immediate INFO confirms that up to ten seconds before the periodic one.
 //
 // Rule: G-31.
-func (c *Core) hearEcho(master []byte, from *instance) {
+func (c *Core) handleOwnHello(master []byte, from *instance) {
 	if from == nil || from.kind != kindMaster || from.name != string(master) {
 		return
 	}
 	isExpected := from.takeEcho()
-	if !isExpected && from.role == replication.Master && c.now.Mono-from.infoAsked > tickEvery {
-		c.askAnew(from)
+	if !isExpected && from.role == replication.Master && c.now.Mono-from.infoQueriedAt > tickPeriod {
+		c.requestInfoNow(from)
 	}
 }
 
@@ -108,24 +108,24 @@ func (c *Core) foreignLeaderEnd(m *master) time.Duration {
 	return m.ballot.CastAt() + m.failoverTimeout + foreignAdoptAfter
 }
 
-// peerIsHandingOver reports whether the INFO of m shows a coordinated failover that a Valkey Sentinel leads. That
+// foreignLeaderRunsSwitchover reports whether the INFO of m shows a coordinated failover that a Valkey Sentinel leads. That
 // leader does not renew its votes, so another election could interrupt it. None starts unless m goes down.
 //
 // Rule: G-37.
-func (c *Core) peerIsHandingOver(m *master) bool {
-	showsHandover := m.handing > replication.NoFailover || c.now.Mono < m.mayBePausedUntil()
+func (c *Core) foreignLeaderRunsSwitchover(m *master) bool {
+	showsHandover := m.serverFailover > replication.NoFailover || c.now.Mono < m.mayBePausedUntil()
 	return showsHandover && c.now.Mono < c.foreignLeaderEnd(m)
 }
 
-// handoverWatch is how long after its last vote request a leader is assumed to be running a switchover.
-const handoverWatch = 10 * time.Second
+// peerSwitchoverWindow is how long after its last vote request a leader is assumed to be running a switchover.
+const peerSwitchoverWindow = 10 * time.Second
 
-// mayBeHandingOver reports whether m is up and a peer that has this Sentinel's vote may be running a switchover of it.
+// peerMayRunSwitchover reports whether m is up and a peer that has this Sentinel's vote may be running a switchover of it.
 // An election for a master that is up suggests one.
 //
 // Rule: G-31.
-func (c *Core) mayBeHandingOver(m *master) bool {
-	return !m.sdown && c.hasUnfinishedVoteForPeer(m) && c.now.Mono < m.ballot.HeardAt()+handoverWatch
+func (c *Core) peerMayRunSwitchover(m *master) bool {
+	return !m.sdown && c.hasUnfinishedVoteForPeer(m) && c.now.Mono < m.ballot.HeardAt()+peerSwitchoverWindow
 }
 
 // hasUnfinishedVoteForPeer reports whether this Sentinel voted for a known peer in an election that has no result yet.
@@ -141,14 +141,14 @@ func (m *master) mayBePausedUntil() time.Duration {
 	if m.role != replication.Replica || !m.ballot.Unfinished(m.configEpoch) || m.info.Failover == replication.Untold {
 		return never
 	}
-	return m.roleSince + handoverWatch
+	return m.roleSince + peerSwitchoverWindow
 }
 
-// parksHellos reports whether i may be paused for a switchover, and must therefore be sent no hello. PUBLISH would
+// mayBlockHellos reports whether i may be paused for a switchover, and must therefore be sent no hello. PUBLISH would
 // block, and so would every PING behind it on the connection, which would make a healthy server look down.
 //
 // Rule: G-17, G-35.
-func (c *Core) parksHellos(i *instance) bool {
+func (c *Core) mayBlockHellos(i *instance) bool {
 	if i.info.Failover > replication.NoFailover || i.awaitsUnpause() {
 		return true
 	}
@@ -156,20 +156,20 @@ func (c *Core) parksHellos(i *instance) bool {
 		return false
 	}
 	m := i.of
-	isPausedByThisSentinel := m.failover.awaitsHandover() || m.failover.awaitsNode()
-	return isPausedByThisSentinel || c.mayBeHandingOver(m) || c.now.Mono < m.mayBePausedUntil()
+	isPausedByThisSentinel := m.failover.awaitsSwitchover() || m.failover.awaitsShardSwitchover()
+	return isPausedByThisSentinel || c.peerMayRunSwitchover(m) || c.now.Mono < m.mayBePausedUntil()
 }
 
-// parkedUntil is when the result of parksHellos may change without an input. It is farAway if only a reply can change
+// hellosBlockedUntil is when the result of mayBlockHellos may change without an input. It is farAway if only a reply can change
 // it.
-func (c *Core) parkedUntil(i *instance) time.Duration {
-	if i.info.Failover > replication.NoFailover || i.awaitsUnpause() || i.of.failover.awaitsHandover() || i.of.failover.awaitsNode() {
+func (c *Core) hellosBlockedUntil(i *instance) time.Duration {
+	if i.info.Failover > replication.NoFailover || i.awaitsUnpause() || i.of.failover.awaitsSwitchover() || i.of.failover.awaitsShardSwitchover() {
 		return farAway
 	}
-	if !c.mayBeHandingOver(i.of) {
+	if !c.peerMayRunSwitchover(i.of) {
 		return i.of.mayBePausedUntil()
 	}
-	return i.of.ballot.HeardAt() + handoverWatch
+	return i.of.ballot.HeardAt() + peerSwitchoverWindow
 }
 
 // A stuck FAILOVER pauses writers indefinitely: once the master has become a replica, only the target's reply ends it.
@@ -181,27 +181,27 @@ const (
 	stuckWaiting    = (cmdargs.MaxTimeout + 10000) * time.Millisecond
 )
 
-// stuckSince is from when an election is needed to end a stuck switchover of m. It is never if no recent INFO shows
+// switchoverStuckSince is from when an election is needed to end a stuck switchover of m. It is never if no recent INFO shows
 // one.
 //
 // Rule: G-35.
-func (c *Core) stuckSince(m *master) time.Duration {
+func (c *Core) switchoverStuckSince(m *master) time.Duration {
 	switch {
-	case m.sdown || c.now.Mono-m.infoAt > 2*fastInfo:
+	case m.sdown || c.now.Mono-m.infoAt > 2*fastInfoPeriod:
 		return never
 	// A leader that has requested votes since the last INFO may have ended it already.
 	case m.ballot.Vote != c.self() && m.ballot.Unfinished(m.configEpoch) && m.infoAt <= m.ballot.HeardAt():
 		return never
-	case c.peerIsHandingOver(m):
+	case c.foreignLeaderRunsSwitchover(m):
 		return never
-	case m.handing == replication.FailoverInProgress:
-		return m.handingSince + stuckInProgress
+	case m.serverFailover == replication.FailoverInProgress:
+		return m.serverFailoverSince + stuckInProgress
 	// The leader that sent it has stopped renewing its votes, and its TIMEOUT may be long.
-	case m.handing == replication.WaitingForSync && c.mayBeLeftByLeader(m):
-		return max(m.handingSince, m.ballot.HeardAt()) + stuckInProgress
-	case m.handing == replication.WaitingForSync:
-		return m.handingSince + stuckWaiting
-	case c.stranded(m):
+	case m.serverFailover == replication.WaitingForSync && c.mayBeLeftByLeader(m):
+		return max(m.serverFailoverSince, m.ballot.HeardAt()) + stuckInProgress
+	case m.serverFailover == replication.WaitingForSync:
+		return m.serverFailoverSince + stuckWaiting
+	case c.isStranded(m):
 		return m.roleSince + adoptAfter
 	}
 	return never
@@ -211,17 +211,17 @@ func (c *Core) stuckSince(m *master) time.Duration {
 // unfinished vote. That peer then probably sent it.
 func (c *Core) mayBeLeftByLeader(m *master) bool {
 	votedAt := m.ballot.CastAt()
-	return c.hasUnfinishedVoteForPeer(m) && m.handingSince >= votedAt && m.handingSince < votedAt+handoverWatch
+	return c.hasUnfinishedVoteForPeer(m) && m.serverFailoverSince >= votedAt && m.serverFailoverSince < votedAt+peerSwitchoverWindow
 }
 
-// endStuck ends a stuck switchover, which releases the writers of m, and reports whether the attempt has ended. It
+// endStuckSwitchover ends a stuck switchover, which releases the writers of m, and reports whether the attempt has ended. It
 // first needs INFO from after the election, from m and its target, to show that the target has not become the master.
 //
 // Rule: G-35.
-func (c *Core) endStuck(m *master) bool {
+func (c *Core) endStuckSwitchover(m *master) bool {
 	f := &m.failover
-	stranded := c.stranded(m)
-	isStuck := m.handing > replication.NoFailover || stranded
+	stranded := c.isStranded(m)
+	isStuck := m.serverFailover > replication.NoFailover || stranded
 	if !isStuck || m.infoAt <= f.electedAt || c.successor(m) != nil {
 		return false
 	}
@@ -239,7 +239,7 @@ func (c *Core) endStuck(m *master) bool {
 		c.undoDemotion(m)
 	} else {
 		c.logLine(event.LevelWarning, "FAILOVER of '"+m.name+"' was stuck on the master and has been aborted")
-		c.abortFailover(m)
+		c.sendFailoverAbort(m)
 	}
 	c.unpause(&m.instance) // a Valkey leader that died has paused it for failover-timeout (G-37)
 	c.event(event.FailoverAbortSlaveTimeout, &m.instance, "")
@@ -259,11 +259,11 @@ func (c *Core) selectSuccessor(m *master) {
 	isMasterConfirmed := !f.kind.adopts() || m.infoAt > f.electedAt || m.sdown
 	if r := d.replica(); d.Basis == bestcopy.Handover && r.infoAt > f.electedAt && isMasterConfirmed {
 		if c.confirmLeadOrAbort(m) {
-			c.choose(m, r)
+			c.selectForPromotion(m, r)
 		}
 		return
 	}
-	if f.kind.adopts() && c.endStuck(m) || c.now.Mono < c.selectEnd(m) {
+	if f.kind.adopts() && c.endStuckSwitchover(m) || c.now.Mono < c.selectEnd(m) {
 		return
 	}
 	c.event(event.FailoverAbortNoGoodSlave, &m.instance, "")
@@ -274,8 +274,8 @@ func (c *Core) selectSuccessor(m *master) {
 
 // observeHandover records the master_failover_state of an INFO reply.
 func (s *handoverState) observeHandover(state replication.FailoverState, now time.Duration) {
-	if state != s.handing {
-		s.handing, s.handingSince = state, now
+	if state != s.serverFailover {
+		s.serverFailover, s.serverFailoverSince = state, now
 	}
 }
 
@@ -283,6 +283,6 @@ func (s *handoverState) observeHandover(state replication.FailoverState, now tim
 func (m *master) confirmReinstated() {
 	if m.reinstated {
 		m.reinstated = false
-		m.election.outageOver()
+		m.election.resetBackoff()
 	}
 }

@@ -13,17 +13,17 @@ import (
 	"gosentinel/sentinel/internal/refusal"
 )
 
-// A manual failover tries at most manualEpochs epochs, and waits at most manualHeldMax for another Sentinel's failover,
+// A manual failover tries at most maxManualEpochs epochs, and waits at most maxRivalWait for another Sentinel's failover,
 // because an operator is waiting (E-62, E-63).
 const (
-	manualEpochs  = 3
-	manualHeldMax = 2 * time.Second
+	maxManualEpochs = 3
+	maxRivalWait    = 2 * time.Second
 )
 
-// manualFailover starts a failover that an operator has requested and failoverRefusal has accepted, and replies OK.
+// startManualFailover starts a failover that an operator has requested and failoverRefusal has accepted, and replies OK.
 //
 // Rule: B-740, E-61, K-2.5, G-14.
-func (c *Core) manualFailover(m *master, id ReqID, want failoverRequest) {
+func (c *Core) startManualFailover(m *master, id ReqID, want failoverRequest) {
 	if want.replacesElection(m) {
 		c.abortUnelected(m, "", "Election for '"+m.name+"' aborted in favour of SENTINEL FAILOVER with FORCE")
 	}
@@ -36,48 +36,48 @@ func (c *Core) manualFailover(m *master, id ReqID, want failoverRequest) {
 // startRequested starts the election for a failover request. It also requests INFO, because the selection needs replies
 // that are newer than the start.
 func (c *Core) startRequested(m *master, want failoverRequest) {
-	kind := byHand
+	kind := kindManual
 	if want.coordinated {
-		kind = coordinated
+		kind = kindCoordinated
 		m.infoPoll.request()
 		c.touch(&m.instance)
 	}
-	c.start(m, kind)
-	m.failover.want = want
+	c.startAttempt(m, kind)
+	m.failover.manualOptions = want
 	// The start has touched the replicas, so these requests are sent in this step.
 	for _, r := range m.replicas {
 		r.infoPoll.request()
 	}
 }
 
-// countManual decides how a manual failover continues while it lacks the votes: it waits, tries a new epoch, aborts, or
+// decideManualElection decides how a manual failover continues while it lacks the votes: it waits, tries a new epoch, aborts, or
 // is forced.
 //
 // Rule: E-62, E-63, G-15.
-func (c *Core) countManual(m *master) {
+func (c *Core) decideManualElection(m *master) {
 	f := &m.failover
-	isWithheld, isEpochTaken, awaitsReply := c.pollManual(m)
+	isWithheld, isEpochTaken, awaitsReply := c.summarizeVoteReplies(m)
 	switch {
 	// Another Sentinel is running a failover. If that succeeds, this one is unnecessary (E-62).
-	case (isWithheld || c.givesWayToRival(m)) && c.now.Mono < f.startedAt+manualHeldMax:
+	case (isWithheld || c.yieldsToRival(m)) && c.now.Mono < f.startedAt+maxRivalWait:
 		return
 	// This need not wait for the own vote to be saved, because the new epoch gets a new vote.
-	case isEpochTaken && f.epochs < manualEpochs && !c.warnIfOutOfEpochs(m):
+	case isEpochTaken && f.extraEpochs < maxManualEpochs && !c.warnIfOutOfEpochs(m):
 		c.nextManualEpoch(m)
 	// Even a forced failover waits until the own vote counts. If it were not saved, this Sentinel could vote again in
 	// the same epoch after a crash (S-2).
 	case !c.ownVoteCounts(m):
-	case !awaitsReply || c.now.Mono >= c.forceTime(m):
+	case !awaitsReply || c.now.Mono >= c.manualVoteDeadline(m):
 		m.election.noteLost()
 		switch {
 		case f.kind.coordinates():
 			c.abortUnelected(m, "", "Coordinated failover of '"+m.name+"' aborted: not enough votes")
 		case m.shard != nil: // cluster nodes do not obey a single Sentinel (CL-40)
 			c.abortUnelected(m, event.LogShardFailoverAborted, "Failover of '"+m.name+"' aborted: not enough votes")
-		case f.want.protectsLeases(m):
-			c.abortUnelected(m, "", fmt.Sprintf("Failover of '%s' aborted with %d of %s. %s", m.name, m.votes(), plural.Count(m.need(), "vote"), refusal.LeasesAdvice))
+		case f.manualOptions.protectsLeases(m):
+			c.abortUnelected(m, "", fmt.Sprintf("Failover of '%s' aborted with %d of %s. %s", m.name, m.votesGranted(), plural.Count(m.votesNeeded(), "vote"), refusal.LeasesAdvice))
 		default:
-			c.force(m)
+			c.forceLeadership(m)
 		}
 	}
 }
@@ -94,9 +94,9 @@ func (m *master) awaitsManualSwitch() bool {
 // Rule: E-62.
 func (c *Core) continueManual(m *master) {
 	f := &m.failover
-	mayRepeatElection := f.state == stateWaitStart && c.now.Mono < f.startedAt+manualHeldMax
+	mayRepeatElection := f.state == stateWaitStart && c.now.Mono < f.startedAt+maxRivalWait
 	// The peer may have restored a master that was down, and FORCE must not replace that one.
-	stillWanted := !m.sdown && !f.want.force
+	stillWanted := !m.sdown && !f.manualOptions.force
 	switch {
 	case stillWanted && f.epoch > m.configEpoch:
 		c.touch(&m.node)
@@ -118,14 +118,14 @@ func (c *Core) abortUnelected(m *master, code event.LogCode, why string) {
 	c.endAttempt(m)
 }
 
-// pollManual summarizes the peers' replies to the vote request. isWithheld: a peer withholds its vote but may soon
+// summarizeVoteReplies summarizes the peers' replies to the vote request. isWithheld: a peer withholds its vote but may soon
 // grant it. isEpochTaken: a peer has voted otherwise in this epoch or a later one. awaitsReply: a peer that may be
 // alive has not replied.
-func (c *Core) pollManual(m *master) (isWithheld, isEpochTaken, awaitsReply bool) {
+func (c *Core) summarizeVoteReplies(m *master) (isWithheld, isEpochTaken, awaitsReply bool) {
 	for _, p := range m.peers {
 		switch p.voteReply.kind {
 		case quorum.VoteWithheld:
-			isWithheld = isWithheld || c.now.Mono-p.voteReply.withheldSince <= manualHeldMax
+			isWithheld = isWithheld || c.now.Mono-p.voteReply.withheldSince <= maxRivalWait
 		case quorum.VoteForOther, quorum.VoteRefused:
 			isEpochTaken = isEpochTaken || p.leaderEpoch >= m.failover.epoch
 			isWithheld = isWithheld || p.refusedOutdatedRecord()
@@ -133,7 +133,7 @@ func (c *Core) pollManual(m *master) (isWithheld, isEpochTaken, awaitsReply bool
 			// A connection that has just broken does not prove that the peer is down. It may be voting for a rival in
 			// this same epoch.
 			mayBeAlive := p.connected() || !p.sdown && p.link.refusedAt == never
-			awaitsReply = awaitsReply || !p.mute() && mayBeAlive
+			awaitsReply = awaitsReply || !p.isDisplaced() && mayBeAlive
 		}
 	}
 	return isWithheld, isEpochTaken, awaitsReply
@@ -156,29 +156,29 @@ func (p *peer) refusedOutdatedRecord() bool {
 func (c *Core) nextManualEpoch(m *master) {
 	f := &m.failover
 	f.epoch = c.advanceEpoch(m)
-	c.changeMaster(m)
-	f.epochs++
-	c.sayEpoch(event.NewEpoch, f.epoch, m)
+	c.markMasterChanged(m)
+	f.extraEpochs++
+	c.publishEpoch(event.NewEpoch, f.epoch, m)
 	// startedAt stays: the operator's wait is bounded over all epochs together.
-	c.standForVotes(m)
+	c.openElection(m)
 }
 
-// force makes this Sentinel the leader without enough votes, because Redis Sentinel needs none for SENTINEL FAILOVER.
+// forceLeadership makes this Sentinel the leader without enough votes, because Redis Sentinel needs none for SENTINEL FAILOVER.
 //
 // Rule: E-63, B-741.
-func (c *Core) force(m *master) {
+func (c *Core) forceLeadership(m *master) {
 	f := &m.failover
 	invariant.That(f.kind.mayBeForced(), "E-63", "a %s failover of %s must not be forced", f.kind, m.name)
 	f.forced = true
 	c.logCoded(event.LevelWarning, event.Event{Code: event.LogFailoverForced, Master: m.name, Epoch: uint64(f.epoch)},
-		fmt.Sprintf("Failover of '%s' is forced in epoch %d with %d of %s", m.name, f.epoch, m.votes(), plural.Count(m.need(), "vote")))
-	c.elected(m)
+		fmt.Sprintf("Failover of '%s' is forced in epoch %d with %d of %s", m.name, f.epoch, m.votesGranted(), plural.Count(m.votesNeeded(), "vote")))
+	c.becomeLeader(m)
 }
 
-// forceTime is when a manual failover stops waiting for unresponsive peers, and is forced or aborted.
+// manualVoteDeadline is when a manual failover stops waiting for unresponsive peers, and is forced or aborted.
 //
 // Rule: E-63, P-29.
-func (c *Core) forceTime(m *master) time.Duration {
+func (c *Core) manualVoteDeadline(m *master) time.Duration {
 	roundTrip := time.Duration(0)
 	for _, p := range m.peers {
 		roundTrip = max(roundTrip, p.link.rtt)
@@ -190,17 +190,17 @@ func (c *Core) forceTime(m *master) time.Duration {
 	f := &m.failover
 	isNeverForced := f.kind.coordinates() || m.shard != nil
 	if isNeverForced {
-		wait = max(wait, manualHeldMax) // it cannot be forced, so a slow voter would abort it
+		wait = max(wait, maxRivalWait) // it cannot be forced, so a slow voter would abort it
 	}
 	// Voters with slow disks would otherwise abort every repeat of a request that needs their votes.
-	needsVotes := isNeverForced || f.want.protectsLeases(m)
+	needsVotes := isNeverForced || f.manualOptions.protectsLeases(m)
 	if needsVotes && m.election.lost > 0 {
 		wait = max(wait, m.timing(c).Limit())
 	}
 	return f.startedAt + wait
 }
 
-// manualDue is when countManual may decide without an input.
+// manualDue is when decideManualElection may decide without an input.
 func (c *Core) manualDue(m *master) time.Duration {
-	return c.nextOf(c.forceTime(m), m.failover.startedAt+manualHeldMax)
+	return c.earliestFuture(c.manualVoteDeadline(m), m.failover.startedAt+maxRivalWait)
 }

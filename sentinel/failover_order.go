@@ -28,20 +28,20 @@ type order struct {
 
 // orderState records how a server has refused commands that change its role.
 type orderState struct {
-	noted    string // the last error that was logged, to suppress repetitions
-	notedAt  time.Duration
-	stepwise bool // it refused a role-change transaction, so it gets SLAVEOF alone from now on (E-52)
+	loggedError         string // the last error that was logged, to suppress repetitions
+	loggedErrorAt       time.Duration
+	refusesTransactions bool // it refused a role-change transaction, so it gets SLAVEOF alone from now on (E-52)
 }
 
 func (o *order) promotes() bool { return o.to.Host == "" }
 
-// commands returns the transaction that carries out o on i.
-func (c *Core) commands(i *instance, o *order) [][]string {
+// roleChangeCommands returns the transaction that carries out o on i.
+func (c *Core) roleChangeCommands(i *instance, o *order) [][]string {
 	m := i.of
 	if o.promotes() {
-		return replication.Promote(m.rename)
+		return replication.Promote(m.commandName)
 	}
-	return i.withoutStalledRewrite(replication.Follow(m.rename, c.replicaofHost(i, o.to), o.to.Port))
+	return i.withoutStalledRewrite(replication.Follow(m.commandName, c.replicaofHost(i, o.to), o.to.Port))
 }
 
 // sendOrder makes i a replica of to, or a master if to is the zero Addr.
@@ -52,15 +52,15 @@ func (c *Core) sendOrder(i *instance, to replication.Addr) { c.changeRole(i, ord
 //
 // Rule: B-713, E-40, G-35, G-53.
 func (c *Core) changeRole(i *instance, o order) {
-	invariant.That(!i.isNode(), "E-83", "changing the role of cluster node %s", i.name)
+	invariant.That(!i.isClusterNode(), "E-83", "changing the role of cluster node %s", i.name)
 	invariant.That(i.link.cmd.state != connClosed, "B-713", "changing the role of %s without a connection", i.name)
-	cmds := c.commands(i, &o)
+	cmds := c.roleChangeCommands(i, &o)
 	if o.alone = i.mayRefuseSlaveof(); o.alone {
 		cmds = replication.Alone(cmds)[:1]
 	}
-	p := pending{is: sendOrder, inst: i, order: &o}
+	p := pending{kind: sendOrder, inst: i, order: &o}
 	if o.promotes() {
-		c.mustLead(i)
+		c.assertLeadership(i)
 		// The leader's own vote has been on disk since the election (S-3), and a promotion reveals nothing else.
 		c.sendNow(&i.link.cmd, p, cmds...)
 		return
@@ -68,7 +68,7 @@ func (c *Core) changeRole(i *instance, o order) {
 	// During a FAILOVER, the server refuses SLAVEOF and keeps its writers paused. The abort goes in the same packet,
 	// so that no writer runs between the two commands (G-35).
 	if i.info.Failover > replication.NoFailover {
-		cmds = append([][]string{{i.of.rename("FAILOVER"), "ABORT"}}, cmds...)
+		cmds = append([][]string{{i.of.commandName("FAILOVER"), "ABORT"}}, cmds...)
 	}
 	c.sendGated(&i.link.cmd, p, cmds...)
 }
@@ -79,14 +79,14 @@ func (c *Core) changeRole(i *instance, o order) {
 //
 // Rule: G-53.
 func (i *instance) mayRefuseSlaveof() bool {
-	return i.stepwise || i.info.Loading || i.info.Failover > replication.NoFailover
+	return i.refusesTransactions || i.info.Loading || i.info.Failover > replication.NoFailover
 }
 
-// mustLead asserts that this Sentinel is still the leader, just before it sends i a promotion, which cannot be
+// assertLeadership asserts that this Sentinel is still the leader, just before it sends i a promotion, which cannot be
 // undone.
 //
 // Rule: E-34, S-3.
-func (c *Core) mustLead(i *instance) {
+func (c *Core) assertLeadership(i *instance) {
 	m := i.of
 	f := &m.failover
 	invariant.That(i == &m.instance || f.promoted != nil && i == &f.promoted.instance, "B-712", "promoting %s, which was not selected", i.name)
@@ -103,11 +103,11 @@ func (c *Core) sendAlone(i *instance, to replication.Addr) { c.resendAlone(i, or
 func (c *Core) resendAlone(i *instance, o order) {
 	o.alone = true
 	if o.promotes() {
-		c.mustLead(i)
+		c.assertLeadership(i)
 	}
-	c.sendNow(&i.link.cmd, pending{is: sendOrder, inst: i, order: &o}, replication.Alone(c.commands(i, &o))[0])
+	c.sendNow(&i.link.cmd, pending{kind: sendOrder, inst: i, order: &o}, replication.Alone(c.roleChangeCommands(i, &o))[0])
 	// Only INFO proves the new role, so it is requested immediately.
-	c.askAfterCommand(i)
+	c.requestInfoAfterCommand(i)
 }
 
 // sendFollowUps sends the commands that follow a successful role change, each on
@@ -116,8 +116,8 @@ func (c *Core) resendAlone(i *instance, o order) {
 // Rule: E-52, G-53.
 func (c *Core) sendFollowUps(i *instance, o *order) {
 	i.clientsDisconnected(c.now.Mono)
-	for _, cmd := range replication.Alone(c.commands(i, o))[1:] {
-		c.sendNow(&i.link.cmd, pending{is: sendRest, inst: i}, cmd)
+	for _, cmd := range replication.Alone(c.roleChangeCommands(i, o))[1:] {
+		c.sendNow(&i.link.cmd, pending{kind: sendFollowUp, inst: i}, cmd)
 	}
 	if o.unpause {
 		c.unpause(i)
@@ -139,19 +139,19 @@ func (c *Core) orderReply(i *instance, p *pending, v resp.Value) {
 		i.clientsDisconnected(c.now.Mono)
 		// EXEC worked, but single commands in it may have failed.
 		for _, e := range v.Elems {
-			c.restReply(i, e)
+			c.followUpReply(i, e)
 		}
 		if p.order.unpause {
 			c.unpause(i)
 		}
 		return
 	}
-	c.note(i, "refused the reconfiguration transaction", refused)
+	c.logRoleChangeError(i, "refused the reconfiguration transaction", refused)
 	if !strings.HasPrefix(refused, "EXECABORT") {
 		// The transaction was not discarded, so its follow-up commands may have run (G-53).
-		i.stepwise = true
+		i.refusesTransactions = true
 		// If the server does not know EXEC, the transaction is still open.
-		c.sendNow(&i.link.cmd, pending{}, []string{i.of.rename("DISCARD")})
+		c.sendNow(&i.link.cmd, pending{}, []string{i.of.commandName("DISCARD")})
 	}
 	c.repeatAlone(i, *p.order)
 }
@@ -174,19 +174,19 @@ func roleChangeError(v resp.Value) string {
 func (c *Core) repeatAlone(i *instance, o order) {
 	m, to := i.of, o.to
 	switch {
-	case o.promotes() && i.role == replication.Master && !i.isNode() && i.link.cmd.state != connClosed:
+	case o.promotes() && i.role == replication.Master && !i.isClusterNode() && i.link.cmd.state != connClosed:
 		// A switchover has already made it a master. It still needs CONFIG REWRITE, or a restart would make it a
 		// replica of its own replica.
 		c.sendFollowUps(i, &o)
 	case o.promotes():
 		// Repeating a promotion needs another leadership check, so promoteAlone sends it (E-34).
 		if i.isBeingPromoted() {
-			m.failover.again = true
+			m.failover.mustResendAlone = true
 			c.touch(&m.node)
 		}
-	case i.isNode(): // it has turned out to be a cluster node, which refuses SLAVEOF
-	case i.replica != nil && c.choosable(m, i.replica): // demoting it could undo another leader's promotion
-	case to.Same(m.current()) && !i.addr.Same(to) && i.link.cmd.state != connClosed:
+	case i.isClusterNode(): // it has turned out to be a cluster node, which refuses SLAVEOF
+	case i.replica != nil && c.mayBePromotedByPeer(m, i.replica): // demoting it could undo another leader's promotion
+	case to.Same(m.announcedAddr()) && !i.addr.Same(to) && i.link.cmd.state != connClosed:
 		c.resendAlone(i, o)
 	}
 }
@@ -196,13 +196,13 @@ func (i *instance) isBeingPromoted() bool {
 	return i.replica != nil && i.replica.promoted && i.of.failover.state == stateWaitPromotion
 }
 
-// choosable reports whether r's master role may be the work of another leader: this Sentinel has voted for a peer and
+// mayBePromotedByPeer reports whether r's master role may be the work of another leader: this Sentinel has voted for a peer and
 // does not know the outcome yet.
 //
 // Rule: E-44.
-func (c *Core) choosable(m *master, r *replica) bool {
+func (c *Core) mayBePromotedByPeer(m *master, r *replica) bool {
 	votedForPeer := m.ballot.Unfinished(m.configEpoch) && m.ballot.Vote != c.self()
-	return votedForPeer && r.role == replication.Master && c.now.Mono < c.convertTime(m, r)
+	return votedForPeer && r.role == replication.Master && c.now.Mono < c.demotionTime(m, r)
 }
 
 // promoteAlone repeats a refused promotion outside a transaction. That is as irreversible as the first attempt, so
@@ -221,7 +221,7 @@ func (c *Core) promoteAlone(m *master) {
 		return
 	}
 	// The polling interval grows with each reply. It is reset, because the result is due within milliseconds (E-52).
-	f.again, f.polls = false, 0
+	f.mustResendAlone, f.polls = false, 0
 	r.promotionSent.on = r.link.cmd.id
 	c.sendAlone(&r.instance, replication.Addr{})
 }
@@ -232,35 +232,35 @@ func (c *Core) aloneReply(i *instance, p *pending, v resp.Value) {
 	switch {
 	case v.Kind == resp.Simple && v.Str == "QUEUED":
 		// Neither EXEC nor DISCARD has closed the earlier transaction, so only a new connection can run commands.
-		c.renewCommands(i.link)
+		c.replaceCommandConn(i.link)
 		c.repeatAlone(i, *p.order)
 	case v.Kind == resp.Error:
-		c.note(i, "refused SLAVEOF", v.Str)
+		c.logRoleChangeError(i, "refused SLAVEOF", v.Str)
 		if f := &m.failover; p.order.promotes() && i.isBeingPromoted() {
 			// This is not a failure yet: the INFO that follows may still report the master role (E-52).
-			f.refused, f.refusedAt = c.words(i.link, v.Str), p.at
+			f.refusalText, f.refusedAt = c.printableError(i.link, v.Str), p.sentAt
 		}
 	default:
 		c.sendFollowUps(i, p.order)
 	}
 }
 
-// restReply logs the failure of a follow-up command. It does not affect the role, so the command is not repeated.
-func (c *Core) restReply(i *instance, v resp.Value) {
+// followUpReply logs the failure of a follow-up command. It does not affect the role, so the command is not repeated.
+func (c *Core) followUpReply(i *instance, v resp.Value) {
 	if v.Kind == resp.Error {
-		c.note(i, "returned an error during reconfiguration", v.Str)
+		c.logRoleChangeError(i, "returned an error during reconfiguration", v.Str)
 	}
 }
 
-// noteAgain is how long an identical error of one instance is not logged again.
-const noteAgain = time.Minute
+// roleChangeLogPeriod is how long an identical error of one instance is not logged again.
+const roleChangeLogPeriod = time.Minute
 
-// note logs an error reply to a role change. Such commands are retried, so repetitions are suppressed.
-func (c *Core) note(i *instance, what, text string) {
-	line := what + ": " + c.words(i.link, text)
-	if i.noted == line && c.now.Mono-i.notedAt < noteAgain {
+// logRoleChangeError logs an error reply to a role change. Such commands are retried, so repetitions are suppressed.
+func (c *Core) logRoleChangeError(i *instance, what, text string) {
+	line := what + ": " + c.printableError(i.link, text)
+	if i.loggedError == line && c.now.Mono-i.loggedErrorAt < roleChangeLogPeriod {
 		return
 	}
-	i.noted, i.notedAt = line, c.now.Mono
+	i.loggedError, i.loggedErrorAt = line, c.now.Mono
 	c.logLine(event.LevelNotice, i.describe(c)+" "+line)
 }

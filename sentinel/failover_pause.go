@@ -21,22 +21,22 @@ const (
 	// pauseLength is how long a pause outlives a leader that stops renewing it.
 	pauseLength  = 2 * time.Second
 	pauseRenewal = pauseLength / 4
-	// pauseLead is how long the master is paused before it changes its role. A replica
+	// minPause is how long the master is paused before it changes its role. A replica
 	// rejects a new write even while paused, so a client is protected only if its
 	// write arrives in this time.
-	pauseLead = 30 * time.Millisecond
+	minPause = 30 * time.Millisecond
 )
 
 // pauseWriters starts or renews the pause on m. The pause is short, so that it soon expires if the leader crashes.
 func (c *Core) pauseWriters(m *master, p pending) {
-	h := &m.failover.handing
-	h.paused, h.pausedAt = true, c.now.Mono
-	c.sendNow(&m.link.cmd, p, []string{m.rename("CLIENT"), "PAUSE", itoa(int(ms(pauseLength))), "WRITE"})
+	h := &m.failover.switchoverProgress
+	h.isPaused, h.pausedAt = true, c.now.Mono
+	c.sendNow(&m.link.cmd, p, []string{m.commandName("CLIENT"), "PAUSE", itoa(int(ms(pauseLength))), "WRITE"})
 }
 
-// renewalDue is when the pause on m must be renewed.
-func (m *master) renewalDue() time.Duration {
-	if h := &m.failover.handing; h.paused && m.connected() {
+// pauseRenewalDue is when the pause on m must be renewed.
+func (m *master) pauseRenewalDue() time.Duration {
+	if h := &m.failover.switchoverProgress; h.isPaused && m.connected() {
 		return h.pausedAt + pauseRenewal
 	}
 	return farAway
@@ -45,14 +45,14 @@ func (m *master) renewalDue() time.Duration {
 // unpause ends any CLIENT PAUSE on i.
 func (c *Core) unpause(i *instance) {
 	if i.link.cmd.state != connClosed {
-		c.sendNow(&i.link.cmd, pending{}, []string{i.of.rename("CLIENT"), "UNPAUSE"})
+		c.sendNow(&i.link.cmd, pending{}, []string{i.of.commandName("CLIENT"), "UNPAUSE"})
 	}
 }
 
 // awaitsUnpause reports whether i is a former master that stays paused until it has replied to its demotion.
 func (i *instance) awaitsUnpause() bool {
 	f := &i.of.failover
-	if i.kind == kindMaster && (f.demoteLater || f.handing.saving) && f.handing.paused {
+	if i.kind == kindMaster && (f.demoteLater || f.switchoverProgress.isRewritingConfig) && f.switchoverProgress.isPaused {
 		return true
 	}
 	return slices.ContainsFunc(i.link.cmd.pending.all(), func(p pending) bool { return p.order != nil && p.order.unpause })
@@ -77,20 +77,20 @@ func (m *master) failoverEndsPause() bool {
 // Rule: G-36.
 func (c *Core) switchRoles(m *master) {
 	f := &m.failover
-	h, r := &f.handing, f.promoted
+	h, r := &f.switchoverProgress, f.promoted
 	if h.target.Missing(&r.info) > 0 || !m.connected() || !r.connected() || !c.confirmLeadOrAbort(m) {
 		return
 	}
 	if h.step == stepPausing {
-		as := m.listed(r)
+		as := m.infoEntryOf(r)
 		if as == nil {
-			c.giveUpHandover(m, "the replica has disconnected from the master", false)
+			c.abortSwitchover(m, "the replica has disconnected from the master", false)
 			return
 		}
-		c.askMaster(m, stepDemoting, m.rename("SLAVEOF"), c.switchoverHost(r, as.Host), itoa(as.Port))
+		c.sendRoleChange(m, stepDemoting, m.commandName("SLAVEOF"), c.switchoverHost(r, as.Host), itoa(as.Port))
 		return
 	}
-	h.step, f.sentOne, f.sentAt = stepPromoting, true, c.now.Mono
+	h.step, f.promotionWasSent, f.sentAt = stepPromoting, true, c.now.Mono
 	// In a transaction, CONFIG REWRITE on a slow disk would delay the confirmation beyond TIMEOUT.
 	c.sendAlone(&r.instance, replication.Addr{})
 }
@@ -100,21 +100,21 @@ func (c *Core) switchRoles(m *master) {
 //
 // Rule: G-36.
 func (c *Core) undoDemotion(m *master) {
-	if m.link.cmd.state == connClosed || c.mayPromote(m) != leads {
+	if m.link.cmd.state == connClosed || c.checkLeadership(m) != leadershipHeld {
 		return // the next leader finds the master stranded and restores it
 	}
-	c.mustLead(&m.instance)
+	c.assertLeadership(&m.instance)
 	c.logLine(event.LevelWarning, fmt.Sprintf("Restoring %s as the master after an incomplete coordinated failover", m.describe(c)))
 	m.reinstated = true
-	c.sendNow(&m.link.cmd, pending{is: sendRest, inst: &m.instance}, []string{m.rename("SLAVEOF"), "NO", "ONE"})
-	c.askAfterCommand(&m.instance)
+	c.sendNow(&m.link.cmd, pending{kind: sendFollowUp, inst: &m.instance}, []string{m.commandName("SLAVEOF"), "NO", "ONE"})
+	c.requestInfoAfterCommand(&m.instance)
 }
 
-// stranded reports whether a leader demoted m and did not promote its replica, so that the two replicate from each
+// isStranded reports whether a leader demoted m and did not promote its replica, so that the two replicate from each
 // other. Only a switchover without FAILOVER can cause that.
 //
 // Rule: G-36.
-func (c *Core) stranded(m *master) bool {
+func (c *Core) isStranded(m *master) bool {
 	mayAvoidFailover := m.failoverEndsPause() || m.boundName != nil && m.mayFollowIPs()
 	if m.role != replication.Replica || !m.ballot.Unfinished(m.configEpoch) || !mayAvoidFailover {
 		return false

@@ -15,20 +15,20 @@ import (
 // preferenceRanks ranks the values of the candidate setting, the best lowest. "normal" and no value rank 0.
 var preferenceRanks = map[string]int{"prefer": -1, "avoid": 1}
 
-// notPreferred is the value of the candidate setting for a replica that is never promoted.
-const notPreferred = "never"
+// candidateNever is the value of the candidate setting for a replica that is never promoted.
+const candidateNever = "never"
 
-// candidacy returns the value of the candidate setting for r, or "".
-func (c *Core) candidacy(r *replica) string { return c.candidacyOf(&r.instance) }
+// candidateSetting returns the value of the candidate setting for r, or "".
+func (c *Core) candidateSetting(r *replica) string { return c.candidateSettingOf(&r.instance) }
 
-// candidacyOf returns the value of the candidate setting for any server, or "". If several lines match, "never" wins,
+// candidateSettingOf returns the value of the candidate setting for any server, or "". If several lines match, "never" wins,
 // then the line with the host by which r is known, then the first.
-func (c *Core) candidacyOf(r *instance) (word string) {
+func (c *Core) candidateSettingOf(r *instance) (word string) {
 	for _, p := range r.of.options.Candidates {
 		switch host, _ := names.CandidateHost(p); {
 		case !c.names.IsCandidate(p, r.addr):
-		case p.Value == notPreferred:
-			return notPreferred
+		case p.Value == candidateNever:
+			return candidateNever
 		case word == "" || equalFold(host, r.addr.Host):
 			word = p.Value
 		}
@@ -57,7 +57,7 @@ func (c *Core) zoneRank(r *instance) int {
 // Rule: G-87.
 func (c *Core) zone(i *instance) string {
 	zone, longest := i.info.Zone, -1
-	for _, p := range c.general.Zones {
+	for _, p := range c.globalConf.Zones {
 		if bits := c.names.ZoneMatch(p.Key, i.addr); bits > longest {
 			zone, longest = p.Value, bits
 		}
@@ -65,10 +65,10 @@ func (c *Core) zone(i *instance) string {
 	return zone
 }
 
-// enoughGood reports whether min-good-replicas permits a failover. The setting does not restrict manual failovers.
+// hasEnoughGoodReplicas reports whether min-good-replicas permits a failover. The setting does not restrict manual failovers.
 //
 // Rule: G-46.
-func (c *Core) enoughGood(m *master) bool {
+func (c *Core) hasEnoughGoodReplicas(m *master) bool {
 	least := m.options.MinGoodReplicas
 	return least <= 1 || m.failover.kind.isManual() || c.goodReplicas(m) >= least
 }
@@ -78,7 +78,7 @@ func (c *Core) enoughGood(m *master) bool {
 func (c *Core) goodReplicas(m *master) (n int) {
 	d := c.decision(m)
 	for k, r := range m.replicas {
-		if d.eligible(k) && (!m.sdown || c.fresh(m, r)) {
+		if d.eligible(k) && (!m.sdown || c.hasFreshInfo(m, r)) {
 			n++
 		}
 	}

@@ -24,12 +24,12 @@ func TestZones(t *testing.T) {
 		{[]conf.Pair{{Key: "10.0.0.0/8", Value: "a"}, {Key: "10.0.0.0/24", Value: "b"}, {Key: "10.0.0.0/16", Value: "c"}}, "b"},
 		{[]conf.Pair{{Key: "10.0.0.0/24", Value: "b"}, {Key: "10.0.0.2", Value: "c"}}, "c"},
 	} {
-		r.c.general.Zones = tc.zones
+		r.c.globalConf.Zones = tc.zones
 		require.Equal(t, tc.want, r.c.zone(&x.instance))
 	}
-	require.Zero(t, r.c.decision(x.of).of(x).Candidate.Zone, "nothing is preferred")
+	require.Zero(t, r.c.decision(x.of).reportOf(x).Candidate.Zone, "nothing is preferred")
 	require.Equal(t, "+OK", r.line("sentinel", "set", "mm", "gosentinel-prefer-zone", "a,C"))
-	require.Equal(t, 1, r.c.decision(x.of).of(x).Candidate.Zone)
-	r.c.general.Zones = nil
-	require.Equal(t, 2, r.c.decision(x.of).of(x).Candidate.Zone, "behind all that are preferred")
+	require.Equal(t, 1, r.c.decision(x.of).reportOf(x).Candidate.Zone)
+	r.c.globalConf.Zones = nil
+	require.Equal(t, 2, r.c.decision(x.of).reportOf(x).Candidate.Zone, "behind all that are preferred")
 }

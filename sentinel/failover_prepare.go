@@ -22,40 +22,40 @@ import (
 const (
 	// preparationTime is how long the reply to the operator waits for the servers.
 	preparationTime = 500 * time.Millisecond
-	// preparationMost limits the number of concurrent preparations.
-	preparationMost = 128
-	// handoverLag is how many bytes the target of a switchover may lag. Writers are paused until it has caught up.
-	handoverLag = 1 << 20
-	// probeRefusal begins the error with which a server that supports and permits FAILOVER replies to the probe.
-	probeRefusal = "ERR FAILOVER timeout must"
+	// maxPreparations limits the number of concurrent preparations.
+	maxPreparations = 128
+	// maxSwitchoverLag is how many bytes the target of a switchover may lag. Writers are paused until it has caught up.
+	maxSwitchoverLag = 1 << 20
+	// expectedProbeError begins the error with which a server that supports and permits FAILOVER replies to the probe.
+	expectedProbeError = "ERR FAILOVER timeout must"
 )
 
 // preparation is a failover request that waits for the servers' replies. It is a node, so that it can time out.
 type preparation struct {
-	place
-	id     ReqID
-	of     *master
-	want   failoverRequest
-	asked  time.Duration
-	awaits []*instance          // the servers that were queried
-	said   map[*instance]string // each server's error reply to its probe
-	probes bool                 // the servers are sent a probe as well as INFO
+	scheduleEntry
+	id           ReqID
+	of           *master
+	want         failoverRequest
+	startedAt    time.Duration
+	awaits       []*instance          // the servers that were queried
+	probeReplies map[*instance]string // each server's error reply to its probe
+	sendsProbes  bool                 // the servers are sent a probe as well as INFO
 
-	askedOn map[*instance]LinkID // the connection that carried each query
+	queriedOn map[*instance]LinkID // the connection that carried each query
 }
 
-// prepare queries m and the replicas that could be promoted. preparation.act decides on the request when they have
+// prepareFailover queries m and the replicas that could be promoted. preparation.act decides on the request when they have
 // replied.
 //
 // Rule: G-12.
-func (c *Core) prepare(m *master, id ReqID, want failoverRequest) {
-	if len(c.preparations) >= preparationMost {
-		c.refuse(id, refusal.TooManyRequests.String())
+func (c *Core) prepareFailover(m *master, id ReqID, want failoverRequest) {
+	if len(c.preparations) >= maxPreparations {
+		c.replyError(id, refusal.TooManyRequests.String())
 		return
 	}
 	p := &preparation{
-		id: id, of: m, want: want, asked: c.now.Mono, probes: want.coordinated || want.prefersCoordination(m),
-		said: map[*instance]string{}, askedOn: map[*instance]LinkID{},
+		id: id, of: m, want: want, startedAt: c.now.Mono, sendsProbes: want.coordinated || want.prefersCoordination(m),
+		probeReplies: map[*instance]string{}, queriedOn: map[*instance]LinkID{},
 	}
 	c.queryAndAwait(p, &m.instance)
 	for _, r := range m.replicas {
@@ -70,7 +70,7 @@ func (c *Core) prepare(m *master, id ReqID, want failoverRequest) {
 // queryAndAwait makes p wait for i, unless i is known to be unresponsive.
 func (c *Core) queryAndAwait(p *preparation, i *instance) {
 	// The failover would wait for a replica whose connection has just been closed, so its preview does too.
-	reconnecting := i.replica != nil && i.replica.reconnectingSince(p.asked)
+	reconnecting := i.replica != nil && i.replica.reconnectingSince(p.startedAt)
 	reachable := i.connected() || reconnecting
 	if i.sdown || !reachable {
 		return
@@ -81,37 +81,37 @@ func (c *Core) queryAndAwait(p *preparation, i *instance) {
 
 // queryOnce sends p's queries once per connection, because a closed connection loses their replies.
 func (c *Core) queryOnce(p *preparation, i *instance) {
-	if i.gone || !i.connected() || p.askedOn[i] == i.link.cmd.id {
+	if i.isDropped || !i.connected() || p.queriedOn[i] == i.link.cmd.id {
 		return
 	}
-	p.askedOn[i] = i.link.cmd.id
-	c.askAnew(i)
-	if p.probes {
-		c.sendHandoverProbe(i)
+	p.queriedOn[i] = i.link.cmd.id
+	c.requestInfoNow(i)
+	if p.sendsProbes {
+		c.sendSwitchoverProbe(i)
 	}
 }
 
-// sendHandoverProbe tests whether i permits its command of a switchover. The invalid arguments make it fail.
-func (c *Core) sendHandoverProbe(i *instance) {
-	probe := []string{i.of.rename("REPLCONF"), "GETACK"}
+// sendSwitchoverProbe tests whether i permits its command of a switchover. The invalid arguments make it fail.
+func (c *Core) sendSwitchoverProbe(i *instance) {
+	probe := []string{i.of.commandName("REPLCONF"), "GETACK"}
 	if i.kind == kindMaster {
-		probe = []string{i.of.rename("FAILOVER"), "TIMEOUT", "0"}
+		probe = []string{i.of.commandName("FAILOVER"), "TIMEOUT", "0"}
 	}
-	c.sendNow(&i.link.cmd, pending{is: sendProbe, inst: i}, probe)
+	c.sendNow(&i.link.cmd, pending{kind: sendProbe, inst: i}, probe)
 }
 
-// hearProbe records the reply of i to its probe in all preparations for its master. The probe is the same for each.
-func (c *Core) hearProbe(i *instance, v resp.Value) {
+// handleProbeReply records the reply of i to its probe in all preparations for its master. The probe is the same for each.
+func (c *Core) handleProbeReply(i *instance, v resp.Value) {
 	for _, p := range c.preparations {
 		if p.of == i.of {
-			p.said[i] = c.words(i.link, v.Str)
+			p.probeReplies[i] = c.printableError(i.link, v.Str)
 			c.touch(p)
 		}
 	}
 }
 
-// heardInfo wakes the preparations that may be waiting for the INFO of i.
-func (c *Core) heardInfo(i *instance) {
+// wakePreparations wakes the preparations that may be waiting for the INFO of i.
+func (c *Core) wakePreparations(i *instance) {
 	for _, p := range c.preparations {
 		if p.of == i.of {
 			c.touch(p)
@@ -119,32 +119,32 @@ func (c *Core) heardInfo(i *instance) {
 	}
 }
 
-func (p *preparation) due(*Core) time.Duration { return p.asked + preparationTime }
+func (p *preparation) due(*Core) time.Duration { return p.startedAt + preparationTime }
 
 // act waits until the servers have replied or the time is up. It then starts, refuses or describes the failover. The
 // refusals are checked again, because the state may have changed during the wait.
 func (p *preparation) act(c *Core) {
 	for _, i := range p.awaits {
-		if i.replica != nil && !i.gone {
-			c.redialForSelection(i.replica, p.asked)
+		if i.replica != nil && !i.isDropped {
+			c.redialForSelection(i.replica, p.startedAt)
 		}
 		c.queryOnce(p, i)
 	}
-	isIncomplete := slices.ContainsFunc(p.awaits, func(i *instance) bool { return !i.gone && !p.hasHeard(i) })
+	isIncomplete := slices.ContainsFunc(p.awaits, func(i *instance) bool { return !i.isDropped && !p.hasReplied(i) })
 	if isIncomplete && c.now.Mono < p.due(c) {
 		return
 	}
 	c.preparations = slices.DeleteFunc(c.preparations, func(o *preparation) bool { return o == p })
-	c.drop(p)
+	c.unschedule(p)
 	m := p.of
-	if m.gone {
+	if m.isDropped {
 		if !p.want.isOwn() {
-			c.refuse(p.id, textNoMaster)
+			c.replyError(p.id, textNoMaster)
 		}
 		return
 	}
 	c.coordinateIfPossible(p)
-	target, obstacle := c.prepared(p)
+	target, obstacle := c.evaluatePreparation(p)
 	refused := c.failoverRefusal(m, &p.want)
 	switch {
 	case p.want.stalledDisk:
@@ -154,14 +154,14 @@ func (p *preparation) act(c *Core) {
 	case p.want.dryRun:
 		c.reply(p.id, resp.List(c.dryRunReply(p, target, refused, obstacle)...))
 	case refused != nil:
-		c.refuse(p.id, refused.String())
+		c.replyError(p.id, refused.String())
 	case obstacle != nil:
-		c.refuse(p.id, refusal.CannotCoordinate{Obstacle: obstacle}.String())
+		c.replyError(p.id, refusal.CannotCoordinate{Obstacle: obstacle}.String())
 	default:
 		if p.want.coordinated && p.want.timeout == 0 {
-			p.want.timeout = p.usualTimeout(target)
+			p.want.timeout = p.defaultTimeout(target)
 		}
-		c.manualFailover(m, p.id, p.want)
+		c.startManualFailover(m, p.id, p.want)
 	}
 }
 
@@ -170,30 +170,30 @@ func (p *preparation) act(c *Core) {
 //
 // Rule: SY-20.
 func (c *Core) coordinateIfPossible(p *preparation) {
-	if !p.probes || !p.want.prefersCoordination(p.of) {
+	if !p.sendsProbes || !p.want.prefersCoordination(p.of) {
 		return
 	}
-	plain, _ := c.prepared(p)
+	plain, _ := c.evaluatePreparation(p)
 	p.want.coordinated = true
-	target, obstacle := c.prepared(p)
+	target, obstacle := c.evaluatePreparation(p)
 	p.want.coordinated = obstacle == nil && target == plain && !p.refusesAck(target)
 	if p.want.coordinated {
-		p.want.timeout = selectMax // as long as the plain failover would wait for its replica
+		p.want.timeout = selectionTimeout // as long as the plain failover would wait for its replica
 	}
 }
 
-// hasHeard reports whether i has replied to all the queries of p.
-func (p *preparation) hasHeard(i *instance) bool {
-	_, probed := p.said[i]
-	return i.infoAsked >= p.asked && !i.infoPoll.isAwaited && (probed || !p.probes)
+// hasReplied reports whether i has replied to all the queries of p.
+func (p *preparation) hasReplied(i *instance) bool {
+	_, probed := p.probeReplies[i]
+	return i.infoQueriedAt >= p.startedAt && !i.infoPoll.isAwaited && (probed || !p.sendsProbes)
 }
 
-// usualTimeout is how long writers may be paused if the request has no TIMEOUT. It is normally below down-after,
+// defaultTimeout is how long writers may be paused if the request has no TIMEOUT. It is normally below down-after,
 // because a peer whose hello blocks on the paused master would otherwise mark it SDOWN. A target that refuses REPLCONF
 // acknowledges only once a second, and needs longer.
 //
 // Rule: G-17.
-func (p *preparation) usualTimeout(target *replica) time.Duration {
+func (p *preparation) defaultTimeout(target *replica) time.Duration {
 	if p.refusesAck(target) {
 		return 2 * time.Second
 	}
@@ -202,21 +202,21 @@ func (p *preparation) usualTimeout(target *replica) time.Duration {
 
 // refusesAck reports whether the probe showed that r rejects REPLCONF GETACK.
 func (p *preparation) refusesAck(r *replica) bool {
-	probeReply := p.said[&r.instance]
+	probeReply := p.probeReplies[&r.instance]
 	return strings.HasPrefix(probeReply, "NOPERM") || strings.HasPrefix(probeReply, "ERR unknown command")
 }
 
-// prepared returns the replica that would be promoted, or nil, and the first obstacle to a coordinated failover, or
+// evaluatePreparation returns the replica that would be promoted, or nil, and the first obstacle to a coordinated failover, or
 // nil. A plain request has no obstacle.
 //
 // Rule: G-12.
-func (c *Core) prepared(p *preparation) (target *replica, obstacle refusal.Reason) {
+func (c *Core) evaluatePreparation(p *preparation) (target *replica, obstacle refusal.Reason) {
 	m, in := p.of, &p.of.info
 	target = c.manualDecision(m, &p.want).replica()
 	if !p.want.coordinated {
 		return target, nil
 	}
-	probeReply := p.said[&m.instance]
+	probeReply := p.probeReplies[&m.instance]
 	switch {
 	case c.tilt:
 		return target, refusal.Tilt
@@ -226,19 +226,19 @@ func (c *Core) prepared(p *preparation) (target *replica, obstacle refusal.Reaso
 		return target, refusal.MasterIsReplica
 	case in.Failover == replication.Untold:
 		return target, refusal.NoFailoverCommand
-	case probeReply != "" && !strings.HasPrefix(probeReply, probeRefusal):
+	case probeReply != "" && !strings.HasPrefix(probeReply, expectedProbeError):
 		return target, refusal.ProbeRejected{Reply: probeReply}
 	case in.Failover != replication.NoFailover:
 		return target, refusal.MasterIsFailingOver
 	case target == nil:
 		return target, refusal.NoOnlineReplica
 	}
-	lag, maxLag := in.MasterOffset-target.info.Offset, int64(handoverLag)
+	lag, maxLag := in.MasterOffset-target.info.Offset, int64(maxSwitchoverLag)
 	if m.options.MaxLag > 0 {
 		maxLag = min(maxLag, int64(m.options.MaxLag))
 	}
 	switch {
-	case !p.hasHeard(&m.instance) || !p.hasHeard(&target.instance): // without both replies, the offsets could be seconds apart
+	case !p.hasReplied(&m.instance) || !p.hasReplied(&target.instance): // without both replies, the offsets could be seconds apart
 		return target, refusal.ProbeTimedOut
 	case lag > maxLag:
 		return target, refusal.Lagging{Replica: target.name, Bytes: lag}
@@ -254,8 +254,8 @@ func (c *Core) dryRunReply(p *preparation, target *replica, refused, obstacle re
 	m := p.of
 	d := c.manualDecision(m, &p.want)
 	run := failovertext.DryRun{
-		Refusal: refused, Obstacle: obstacle, Risk: d.Risk, IsCoordinated: p.want.coordinated, Pause: pauseLead, HasMinReplicas: m.info.MinReplicas,
-		Usable: c.usable(m), Voters: m.voters(), Needed: quorum.Need(m.voters(), m.options.Quorum),
+		Refusal: refused, Obstacle: obstacle, Risk: d.Risk, IsCoordinated: p.want.coordinated, Pause: minPause, HasMinReplicas: m.info.MinReplicas,
+		Usable: c.usableSentinels(m), Voters: m.voters(), Needed: quorum.Need(m.voters(), m.options.Quorum),
 	}
 	if chosen := d.chosen(); chosen != nil {
 		run.Target = c.replicaName(chosen.addr)
@@ -266,11 +266,11 @@ func (c *Core) dryRunReply(p *preparation, target *replica, refused, obstacle re
 	if target != nil && p.refusesAck(target) && !m.failoverEndsPause() {
 		run.SlowTarget = target.name
 	}
-	for _, line := range append(run.Lines(), c.rehearseSync(d)...) {
+	for _, line := range append(run.Lines(), c.syncDryRunLines(d)...) {
 		lines = append(lines, resp.Str(line))
 	}
 	return lines
 }
 
-// useUsualTimeout sets the timeout of a request that has none of its own.
-func (p *preparation) useUsualTimeout(target *replica) { p.want.timeout = p.usualTimeout(target) }
+// useDefaultTimeout sets the timeout of a request that has none of its own.
+func (p *preparation) useDefaultTimeout(target *replica) { p.want.timeout = p.defaultTimeout(target) }

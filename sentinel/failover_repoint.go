@@ -16,12 +16,12 @@ const reconfWait = time.Second
 
 // repointState covers the replicas that still followed the old master when a failover ended.
 type repointState struct {
-	restUntil time.Duration    // when repointing them times out; never = none are left (E-56)
-	restFrom  replication.Addr // the old master
+	repointUntil time.Duration    // when repointing them times out; never = none are left (E-56)
+	repointFrom  replication.Addr // the old master
 }
 
 // reconfigure points the other replicas to the new master, parallel-syncs at a time. It ends the failover when all
-// follow it, or after reconfWait. repointRest handles the remaining ones after the switch.
+// follow it, or after reconfWait. repointRemaining handles the remaining ones after the switch.
 //
 // Rule: B-720, B-722, B-724, E-55, E-56, W-5, W-15, W-17.
 func (c *Core) reconfigure(m *master) {
@@ -33,7 +33,7 @@ func (c *Core) reconfigure(m *master) {
 		return
 	}
 	if f.demoteLater {
-		c.demoteOld(m)
+		c.demoteOldMaster(m)
 	}
 	// Slots expire first: with parallel-syncs 1, a stuck replica would block all the others (W-15).
 	c.expireSlots(m)
@@ -52,29 +52,29 @@ func (m *master) reconfEnd() time.Duration {
 // repointing reports whether this Sentinel is pointing replicas to the master that it promoted, before or after the
 // switch.
 func (m *master) repointing() bool {
-	return m.failover.state == stateReconfSlaves || m.restUntil != never
+	return m.failover.state == stateReconfSlaves || m.repointUntil != never
 }
 
-// concerns reports whether r is one of the replicas that the failover repoints.
-func (m *master) concerns(r *replica) bool {
+// isRepointing reports whether r is one of the replicas that the failover repoints.
+func (m *master) isRepointing(r *replica) bool {
 	if m.failover.state == stateReconfSlaves {
 		return !r.promoted
 	}
-	return r.left
+	return r.awaitsRepoint
 }
 
-// target is the instance that replicas are being pointed to.
-func (m *master) target() *instance {
+// repointTarget is the instance that replicas are being pointed to.
+func (m *master) repointTarget() *instance {
 	if m.failover.state == stateReconfSlaves {
 		return &m.failover.promoted.instance
 	}
 	return &m.instance
 }
 
-// repointRest continues, after the switch, with the replicas that did not follow the new master by then.
+// repointRemaining continues, after the switch, with the replicas that did not follow the new master by then.
 //
 // Rule: B-724, E-56.
-func (c *Core) repointRest(m *master) {
+func (c *Core) repointRemaining(m *master) {
 	if m.sdown {
 		return // no replica is pointed to a master that is down
 	}
@@ -82,34 +82,34 @@ func (c *Core) repointRest(m *master) {
 	c.fillSlots(m)
 	switch {
 	case c.allFollow(m):
-		c.endRest(m)
-	case c.now.Mono > m.restUntil:
+		c.endRepointing(m)
+	case c.now.Mono > m.repointUntil:
 		// No +failover-end again: the failover itself ended with the switch (B-724).
 		c.event(event.FailoverEndForTimeout, &m.instance, "")
-		c.pointTheRest(m)
-		c.endRest(m)
+		c.repointAllAfterTimeout(m)
+		c.endRepointing(m)
 	}
 }
 
-// endRest stops repointing the replicas that the last failover left. considerRole corrects any that remain.
-func (c *Core) endRest(m *master) {
-	if m.restUntil == never {
+// endRepointing stops repointing the replicas that the last failover left. repointIfStray corrects any that remain.
+func (c *Core) endRepointing(m *master) {
+	if m.repointUntil == never {
 		return
 	}
-	m.restUntil = never
+	m.repointUntil = never
 	for _, r := range m.replicas {
-		r.left, r.reconf = false, reconfNone
+		r.awaitsRepoint, r.reconf = false, reconfNone
 		c.touch(&r.instance)
 	}
 	c.touch(&m.node)
 }
 
-// restDue is when repointRest has work to do without an input.
-func (c *Core) restDue(m *master) time.Duration {
-	if m.restUntil == never || m.sdown {
+// repointingDue is when repointRemaining has work to do without an input.
+func (c *Core) repointingDue(m *master) time.Duration {
+	if m.repointUntil == never || m.sdown {
 		return farAway
 	}
-	return min(m.restUntil+1, c.slotsDue(m))
+	return min(m.repointUntil+1, c.slotsDue(m))
 }
 
 // expireSlots frees the parallel-syncs slots of replicas that have not obeyed SLAVEOF in time, so that they do not
@@ -120,17 +120,17 @@ func (c *Core) expireSlots(m *master) {
 	for _, r := range m.replicas {
 		if r.reconf == reconfSent && c.now.Mono >= c.slotEnd(r) {
 			c.event(event.SlaveReconfSentTimeout, &r.instance, "")
-			c.followed(m, r)
+			c.markRepointed(m, r)
 		}
 	}
 }
 
-// followed records that the failover has nothing more to do for r, whether or not r follows the new master.
-func (c *Core) followed(m *master, r *replica) {
+// markRepointed records that the failover has nothing more to do for r, whether or not r follows the new master.
+func (c *Core) markRepointed(m *master, r *replica) {
 	r.reconf = reconfDone
 	// After the switch, it immediately shows the flags of an ordinary replica.
-	if r.left {
-		r.left, r.reconf = false, reconfNone
+	if r.awaitsRepoint {
+		r.awaitsRepoint, r.reconf = false, reconfNone
 	}
 	c.touch(&m.node)
 }
@@ -166,18 +166,18 @@ func (c *Core) fillSlots(m *master) {
 		if busy >= m.options.ParallelSyncs {
 			return
 		}
-		if !m.concerns(r) || r.reconf != reconfNone || r.sdown || !r.connected() {
+		if !m.isRepointing(r) || r.reconf != reconfNone || r.sdown || !r.connected() {
 			continue
 		}
 		// After the switch, only the replica's own INFO shows that it still follows the old master.
-		if r.left && r.infoAt == never {
+		if r.awaitsRepoint && r.infoAt == never {
 			continue
 		}
-		if r.left && c.outvoted(m) || !c.ensureSafeToRepoint(m, r) {
+		if r.awaitsRepoint && c.outvoted(m) || !c.ensureSafeToRepoint(m, r) {
 			continue
 		}
-		if r.is(m.target()) || !c.failoverMayRepoint(m, r) {
-			c.followed(m, r)
+		if r.isSameServerAs(m.repointTarget()) || !c.failoverMayRepoint(m, r) {
+			c.markRepointed(m, r)
 			continue
 		}
 		c.sendFollow(m, r, event.SlaveReconfSent)
@@ -189,22 +189,22 @@ func (c *Core) fillSlots(m *master) {
 // failoverMayRepoint reports whether it is this failover's task to point r to the new master.
 func (c *Core) failoverMayRepoint(m *master, r *replica) bool {
 	switch {
-	case r.isNode():
+	case r.isClusterNode():
 		return false // cluster nodes repoint themselves (E-83)
-	case c.leavesAlone(r), r.nameUnchecked():
+	case c.mustNotReconfigure(r), r.nameUnchecked():
 		return false // the server at that address may belong to another group (G-65)
-	case r.left:
+	case r.awaitsRepoint:
 		// If it has another role or source by now, something other than this failover has changed it.
-		return r.role == replication.Replica && r.followsAddr(m.restFrom)
+		return r.role == replication.Replica && r.followsAddr(m.repointFrom)
 	}
 	return true
 }
 
 // sendFollow points r to the new master and publishes the event t.
 func (c *Core) sendFollow(m *master, r *replica, t event.Type) {
-	invariant.That(m.repointing() && m.concerns(r), "E-56", "%s is not a replica that this failover reconfigures", r.name)
-	invariant.That(!m.target().sdown, "E-56", "pointing %s to a master that is down", r.name)
-	c.follow(r, m.target().addr)
+	invariant.That(m.repointing() && m.isRepointing(r), "E-56", "%s is not a replica that this failover reconfigures", r.name)
+	invariant.That(!m.repointTarget().sdown, "E-56", "pointing %s to a master that is down", r.name)
+	c.repointReplica(r, m.repointTarget().addr)
 	r.sentAt = c.now.Mono
 	c.event(t, &r.instance, "")
 }
@@ -215,35 +215,35 @@ func (c *Core) sendFollow(m *master, r *replica, t event.Type) {
 func (c *Core) allFollow(m *master) bool {
 	for _, r := range m.replicas {
 		// A replica that is down is repointed when it returns. A failover that waited for it might never end (B-722).
-		if m.concerns(r) && r.reconf != reconfDone && !r.sdown {
+		if m.isRepointing(r) && r.reconf != reconfDone && !r.sdown {
 			return false
 		}
 	}
 	return true
 }
 
-// pointTheRest sends SLAVEOF to all remaining replicas once repointing has timed out, regardless of parallel-syncs.
+// repointAllAfterTimeout sends SLAVEOF to all remaining replicas once repointing has timed out, regardless of parallel-syncs.
 // It does nothing if a majority announces another master, or in synchronous mode, where ensureSafeToRepoint must
 // first approve each replica.
 //
 // Rule: B-724, W-16, R-24, E-82.
-func (c *Core) pointTheRest(m *master) {
+func (c *Core) repointAllAfterTimeout(m *master) {
 	if c.outvoted(m) || m.synchronous() {
 		return
 	}
 	for _, r := range m.replicas {
 		// A replica that has had a slot is not sent SLAVEOF again, because it may be synchronizing.
-		if r.left && r.reconf == reconfNone && r.connected() && c.failoverMayRepoint(m, r) {
+		if r.awaitsRepoint && r.reconf == reconfNone && r.connected() && c.failoverMayRepoint(m, r) {
 			c.sendFollow(m, r, event.SlaveReconfSentBe)
 		}
 	}
 }
 
-// considerSync updates the progress of a replica that is being repointed from its latest INFO.
+// trackRepointProgress updates the progress of a replica that is being repointed from its latest INFO.
 //
 // Rule: B-721, behaviour.md 5.3.
-func (c *Core) considerSync(m *master, r *replica) {
-	if !m.repointing() || !m.concerns(r) || r.role != replication.Replica || !r.followsAddr(m.target().addr) {
+func (c *Core) trackRepointProgress(m *master, r *replica) {
+	if !m.repointing() || !m.isRepointing(r) || r.role != replication.Replica || !r.followsAddr(m.repointTarget().addr) {
 		return
 	}
 	if r.reconf == reconfSent {
@@ -253,7 +253,7 @@ func (c *Core) considerSync(m *master, r *replica) {
 	// One INFO can show both steps, because a small data set is synchronized within one period.
 	if r.reconf == reconfInProgress && r.info.LinkUp {
 		c.event(event.SlaveReconfDone, &r.instance, "")
-		c.followed(m, r)
+		c.markRepointed(m, r)
 	}
 }
 
@@ -280,7 +280,7 @@ func (c *Core) slotsDue(m *master) time.Duration {
 }
 
 // endFailover completes a failover by monitoring the promoted replica as the master. Replicas that do not follow it
-// yet are left to repointRest. promotedDown says that the new master is already SDOWN.
+// yet are left to repointRemaining. promotedDown says that the new master is already SDOWN.
 //
 // Rule: B-730, E-55, E-56.
 func (c *Core) endFailover(m *master, promotedDown bool) {
@@ -290,17 +290,17 @@ func (c *Core) endFailover(m *master, promotedDown bool) {
 	invariant.That(m.configEpoch == f.epoch, "S-6", "switching %s in epoch %d, but its config epoch is %d", m.name, f.epoch, m.configEpoch)
 	// The switch clears the attempt, so its fields are read first.
 	until := f.stateSince + m.failoverTimeout
-	c.enter(m, stateUpdateConfig)
+	c.enterFailoverState(m, stateUpdateConfig)
 	to := f.promoted.addr
 	// As in Redis Sentinel, +switch-master must precede the +slave events that switchMaster publishes (B-730).
-	c.recordAndSaySwitch(m, c.text(m.addr), c.text(to))
+	c.recordAndPublishSwitch(m, c.announcedEndpoint(m.addr), c.announcedEndpoint(to))
 	demoted := f.demoted
 	old, replicas := m.addr, m.replicas
 	c.switchMaster(m, to, "")
 	// The switch has restarted the link's timers. They are set back, or the next failover would wait for another
 	// down-after.
 	if promotedDown {
-		c.silentBefore(m.link, m.downAfter+time.Millisecond)
+		c.backdateSilence(m.link, m.downAfter+time.Millisecond)
 	}
 	// The old master has been sent its demotion. +convert-to-slave follows when its INFO shows the new role.
 	if r := m.findReplica(old); demoted && r != nil {
@@ -311,10 +311,10 @@ func (c *Core) endFailover(m *master, promotedDown bool) {
 	}
 	for _, was := range replicas {
 		if r := m.findReplica(was.addr); r != nil && was.reconf != reconfDone && !was.sdown {
-			r.left, r.reconf, r.sentAt = true, was.reconf, was.sentAt
-			m.restUntil, m.restFrom = until, old
+			r.awaitsRepoint, r.reconf, r.sentAt = true, was.reconf, was.sentAt
+			m.repointUntil, m.repointFrom = until, old
 		}
 	}
 }
 
-func (r *repointState) reset() { r.restUntil = never }
+func (r *repointState) reset() { r.repointUntil = never }

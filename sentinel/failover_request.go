@@ -49,17 +49,17 @@ func (c *Core) readFailoverRequest(words [][]byte) (failoverRequest, refusal.Rea
 	want := failoverRequest{coordinated: options.Coordinated, dryRun: options.DryRun, force: options.Force, timeout: options.Timeout}
 	if options.Port != 0 {
 		var isKnown bool
-		if want.to, isKnown = c.addressAsKnown(options.Host, options.Port); !isKnown {
+		if want.to, isKnown = c.cachedAddress(options.Host, options.Port); !isKnown {
 			want.to = replication.Addr{Host: options.Host, Port: options.Port}
 		}
 	}
 	return want, bad
 }
 
-// bars returns why this request excludes r from promotion, or nil.
+// whyExcludes returns why this request excludes r from promotion, or nil.
 //
 // Rule: G-16, G-22.
-func (w *failoverRequest) bars(m *master, r *replica) refusal.Reason {
+func (w *failoverRequest) whyExcludes(m *master, r *replica) refusal.Reason {
 	switch {
 	case w.to.Port != 0 && !w.to.Same(r.addr):
 		return refusal.NotTarget
@@ -96,11 +96,11 @@ func (c *Core) failoverCommand(in Request) {
 	}
 	switch {
 	case bad != nil:
-		c.refuse(in.ID, bad.String())
+		c.replyError(in.ID, bad.String())
 	case want.coordinated, want.dryRun, recheck, want.prefersCoordination(m):
-		c.prepare(m, in.ID, want)
+		c.prepareFailover(m, in.ID, want)
 	default:
-		c.manualFailover(m, in.ID, want)
+		c.startManualFailover(m, in.ID, want)
 	}
 }
 
@@ -121,12 +121,12 @@ func (c *Core) failoverRefusal(m *master, want *failoverRequest) refusal.Reason 
 		return refusal.CannotCoordinate{Obstacle: refusal.MasterDown}
 	}
 	if want.to.Port != 0 {
-		if why := c.refuseTarget(m, want); why != nil {
+		if why := c.targetRefusal(m, want); why != nil {
 			return why
 		}
 	}
 	if m.shard != nil && !m.sdown {
-		if why := c.refuseHandover(m, c.manualDecision(m, want).replica()); why != nil {
+		if why := c.shardSwitchoverRefusal(m, c.manualDecision(m, want).replica()); why != nil {
 			return why
 		}
 	}
@@ -142,10 +142,10 @@ func (c *Core) failoverRefusal(m *master, want *failoverRequest) refusal.Reason 
 	case d.chosen() == nil:
 		return refusal.NoGoodReplica
 	// A cluster node that is monitored as a plain master can only be followed to a node that its cluster has promoted.
-	case m.shard == nil && m.ofCluster() && c.successor(m) == nil:
+	case m.shard == nil && m.belongsToCluster() && c.successor(m) == nil:
 		return refusal.NoGoodReplica
 	}
-	if c.usable(m) < quorum.Need(m.voters(), m.options.Quorum) {
+	if c.usableSentinels(m) < quorum.Need(m.voters(), m.options.Quorum) {
 		switch {
 		case want.coordinated || m.shard != nil:
 			return refusal.NoQuorum{Reply: c.quorumReply(m).Str}
@@ -176,10 +176,10 @@ func (w *failoverRequest) replacesElection(m *master) bool {
 // Rule: P-29.
 func (w *failoverRequest) protectsLeases(m *master) bool { return !w.force && m.usesLeases() }
 
-// refuseTarget returns why the replica named by TO cannot be promoted, or nil.
+// targetRefusal returns why the replica named by TO cannot be promoted, or nil.
 //
 // Rule: G-11.
-func (c *Core) refuseTarget(m *master, want *failoverRequest) refusal.Reason {
+func (c *Core) targetRefusal(m *master, want *failoverRequest) refusal.Reason {
 	target := cmdargs.Echo(replication.Join(want.to.Host, want.to.Port))
 	r := m.findReplica(want.to)
 	if r == nil {
@@ -190,7 +190,7 @@ func (c *Core) refuseTarget(m *master, want *failoverRequest) refusal.Reason {
 	}
 	d := c.manualDecision(m, &failoverRequest{to: want.to, force: want.force})
 	if d.Guarded || d.replica() != r {
-		return refusal.RejectedTarget{Target: target, Rejection: d.of(r).Rejection, ForceAccepts: d.Guarded}
+		return refusal.RejectedTarget{Target: target, Rejection: d.reportOf(r).Rejection, ForceAccepts: d.Guarded}
 	}
 	return nil
 }

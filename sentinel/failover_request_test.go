@@ -35,7 +35,7 @@ func (r *rig) up(i *instance, info string) {
 // tell replies to the pending INFO request of i.
 func (r *rig) tell(i *instance, info string) []Effect {
 	for _, p := range i.link.cmd.pending.all() {
-		if p.is == sendInfo {
+		if p.kind == sendInfo {
 			return r.step(Answer{Tag: p.tag, Value: resp.Str(info)})
 		}
 	}
@@ -76,7 +76,7 @@ func TestFailoverOptions(t *testing.T) {
 	m.replicas[1].info.Priority = 0
 	require.Equal(t, "-NOGOODSLAVE 10.0.0.2:7001 cannot be promoted: priority 0", r.line("sentinel", "failover", "mm", "to", "10.0.0.2", "7001"))
 	m.peers[0].sdown, m.peers[1].sdown = true, true
-	m.peers[0].link.downs, m.peers[1].link.downs = 1, 1
+	m.peers[0].link.sdownUsers, m.peers[1].link.sdownUsers = 1, 1
 	require.Contains(t, r.line("sentinel", "failover", "mm", "coordinated"), "-NOQUORUM 1 usable Sentinels. ")
 }
 
@@ -106,7 +106,7 @@ func TestCoordinatedIsPrepared(t *testing.T) {
 			var es []Effect
 			answer := func(i *instance, info, probe string) {
 				for _, p := range append([]pending(nil), i.link.cmd.pending.all()...) {
-					switch p.is {
+					switch p.kind {
 					case sendProbe:
 						es = append(es, r.step(Answer{Tag: p.tag, Value: resp.Err(probe)})...)
 					case sendInfo:
@@ -150,9 +150,9 @@ func TestSuccessorOfPriority0(t *testing.T) {
 	m := r.c.byName["mm"]
 	x := m.replicas[0]
 	x.info.Priority, x.role = 0, replication.Master
-	m.failover = failover{state: stateSelectSlave, kind: ofHandover, epoch: 1, forced: true}
-	require.NotPanics(t, func() { r.c.choose(m, x) })
+	m.failover = failover{state: stateSelectSlave, kind: kindAdoption, epoch: 1, forced: true}
+	require.NotPanics(t, func() { r.c.selectForPromotion(m, x) })
 	m.failover, x.promoted = failover{state: stateSelectSlave, epoch: 1}, false
 	x.role = replication.Replica
-	require.Panics(t, func() { r.c.choose(m, x) })
+	require.Panics(t, func() { r.c.selectForPromotion(m, x) })
 }

@@ -12,7 +12,7 @@ import (
 func (c *Core) snapshotFollowers(m *master) {
 	for _, r := range m.replicas {
 		// Taken now, because later INFO may postdate another leader's promotion.
-		r.wasOurs = r.infoAt != never && r.role == replication.Replica && r.followsAddr(m.addr)
+		r.followedAtSDown = r.infoAt != never && r.role == replication.Replica && r.followsAddr(m.addr)
 	}
 }
 
@@ -30,7 +30,7 @@ func (c *Core) mayHaveBeenPromoted(m *master) bool {
 //
 // Rule: E-54.
 func (m *master) turnedMaster(r *replica) bool {
-	reported := r.role == replication.Master && !r.isNode() && r.infoAt > m.failover.electedAt
+	reported := r.role == replication.Master && !r.isClusterNode() && r.infoAt > m.failover.electedAt
 	return reported && r.roleSince > m.sdownSince && (m.election.votedForOther || r.unconfirmedPromotion)
 }
 

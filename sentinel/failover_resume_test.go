@@ -23,7 +23,7 @@ func ofDataSet(id string, linkDown int) resp.Value {
 func TestTheDataSetIsLearntInTheOutage(t *testing.T) {
 	w := newWires(t, down(around(watched("mm", "10.0.0.1", 6379, 1), 3, 0), time.Second))
 	m := w.c.masters[0]
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	for _, port := range []int{7000, 7001, 7002} {
 		w.up(port, false)
 	}
@@ -55,7 +55,7 @@ func TestTheDataSetIsLearntInTheOutage(t *testing.T) {
 func TestTheMasterTellsItsDataSetInTheOutage(t *testing.T) {
 	w := newWires(t, down(around(watched("mm", "10.0.0.1", 6379, 1), 1, 0), time.Second))
 	m := w.c.masters[0]
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	w.up(6379, false)
 	for !m.sdown {
 		w.pass(10 * time.Millisecond)
@@ -76,7 +76,7 @@ func TestAForeignReplicaIsNotChosenInHaste(t *testing.T) {
 		w := newWires(t, down(around(watched("mm", "10.0.0.1", 6379, 1), 2, 0), time.Second))
 		m := w.c.masters[0]
 		m.discoverySince = never
-		w.pass(tickEvery)
+		w.pass(tickPeriod)
 		for _, port := range []int{6379, 7000, 7001} {
 			w.up(port, false)
 			w.pong(port)
@@ -95,10 +95,10 @@ func TestAForeignReplicaIsNotChosenInHaste(t *testing.T) {
 		w.reply(7000, "INFO", ofDataSet("other", -1))
 		passing(50 * time.Millisecond)
 		w.saved()
-		passing(2 * selectSome)
+		passing(2 * otherReplicasWait)
 		require.Equal(t, stateSelectSlave, m.failover.state)
 		if !answers {
-			passing(selectAny)
+			passing(replyWait)
 			require.Equal(t, stateSelectSlave, m.failover.state, "a replica of another data set is not promoted automatically")
 			continue
 		}
@@ -115,8 +115,8 @@ func TestSelectionEndsBeforeTheVotesExpire(t *testing.T) {
 	w := newWires(t, around(watched("mm", "10.0.0.1", 6379, 2), 1, 2))
 	m := w.c.masters[0]
 	m.failoverTimeout = 2 * time.Second
-	w.c.start(m, automatic)
+	w.c.startAttempt(m, kindAutomatic)
 	votesExpire := m.ballot.CastAt() + m.timing(w.c).Limit()
-	require.Less(t, votesExpire, m.failover.stateSince+selectMax)
+	require.Less(t, votesExpire, m.failover.stateSince+selectionTimeout)
 	require.Less(t, w.c.selectEnd(m), votesExpire)
 }

@@ -25,10 +25,10 @@ type masterRetry struct {
 // It must run before that reply resets the clocks of l.
 func (c *Core) noteReconnected(l *link) {
 	// A connection that was merely reset, as by CLIENT KILL, shows no outage.
-	if l.downs == 0 && l.silence(c) < health.LinkSilence {
+	if l.sdownUsers == 0 && l.silence(c) < health.LinkSilence {
 		return
 	}
-	isNewConnection := l.wellAt < l.cmd.upAt
+	isNewConnection := l.lastValidReply < l.cmd.upAt
 	for _, i := range l.users {
 		// A slow member must not postpone a failover repeatedly. An old connection therefore counts
 		// only if a leader may be waiting for this reply (E-48).
@@ -58,14 +58,14 @@ func (c *Core) retryMaster(m *master) bool {
 	// After the selection, the master's connection may hold its demotion (G-51). An automatic failover
 	// sends that only once the promotion is confirmed.
 	f := &m.failover
-	mayHoldDemotion := f.state > stateWaitPromotion || f.state > stateSelectSlave && !m.mayBeSpared()
+	mayHoldDemotion := f.state > stateWaitPromotion || f.state > stateSelectSlave && !m.abortsOnRecovery()
 	if isReplying || mayHoldDemotion {
 		return false
 	}
 	// The attempt lasts as long as a selection waits for INFO, which covers TCP, TLS and PING at a round trip of 120 ms.
-	m.retry.until = c.now.Mono + selectAny
+	m.retry.until = c.now.Mono + replyWait
 	if !m.connected() {
-		c.renewLink(m.link)
+		c.reconnectLink(m.link)
 	}
 	c.touch(&m.node)
 	return true
@@ -83,5 +83,5 @@ func (c *Core) retryEnd(m *master) time.Duration {
 // showsMasterRunning reports whether r still receives from a master that does not reply to this Sentinel.
 func (c *Core) showsMasterRunning(r *replica) bool {
 	isRecent := r.info.LastIO <= replication.MasterPingPeriod+time.Second // INFO rounds to seconds
-	return r.reportedOnThisConnection() && !r.stray() && isRecent && c.mayBeStreaming(r)
+	return r.reportedOnThisConnection() && !r.isStray() && isRecent && c.mayBeStreaming(r)
 }

@@ -19,13 +19,13 @@ import (
 
 // seedEvidence is what is known about a master that only the configuration file vouches for.
 type seedEvidence struct {
-	claims     [bestcopy.ForeignClaimants]strangerClaim // of different Sentinels, the newest first
+	claims     [bestcopy.ForeignClaimants]foreignClaim // of different Sentinels, the newest first
 	isReplaced bool
 }
 
 // isSeed reports whether no Sentinel is known to have seen or elected m as a master.
 func (m *master) isSeed() bool {
-	return m.configEpoch == 0 && !m.copies.history.Known() && !m.ofCluster()
+	return m.configEpoch == 0 && !m.copies.history.Known() && !m.belongsToCluster()
 }
 
 // isLinkedSeed reports whether m is a seed and a working replica.
@@ -33,8 +33,8 @@ func (m *master) isLinkedSeed() bool {
 	return m.isSeed() && m.role == replication.Replica && m.info.LinkUp
 }
 
-// seedStep returns the operator's next step for a seed that may be migrating, or "".
-func (c *Core) seedStep(m *master) string {
+// seedAdvice returns the operator's next step for a seed that may be migrating, or "".
+func (c *Core) seedAdvice(m *master) string {
 	if !m.isLinkedSeed() || len(m.info.Replicas) == 0 || c.sourceOf(&m.instance) != bestcopy.Outside {
 		return ""
 	}
@@ -49,7 +49,7 @@ func (c *Core) seedFacts(m *master) *bestcopy.Seed {
 	}
 	seed := &bestcopy.Seed{Info: &m.info, HelloPeriod: c.params.PublishPeriod}
 	if !m.disconnected() {
-		seed.Listened = c.now.Mono - max(m.confSince, m.link.cmd.triedAt)
+		seed.Listened = c.now.Mono - max(m.upstreamSince, m.link.cmd.dialedAt)
 	}
 	for _, claim := range m.seed.claims {
 		if claim.by != "" && c.now.Mono < claim.at+discoveryPeriods*c.params.PublishPeriod {
@@ -59,9 +59,9 @@ func (c *Core) seedFacts(m *master) *bestcopy.Seed {
 	return seed
 }
 
-// hearSeedClaim notes a hello on a seed's channel that announces the master of another group: one with
+// recordSeedClaim notes a hello on a seed's channel that announces the master of another group: one with
 // another name, or one that has never failed over and so cannot have replaced the seed.
-func (c *Core) hearSeedClaim(h *hello.Message, from *instance) {
+func (c *Core) recordSeedClaim(h *hello.Message, from *instance) {
 	if from == nil || from.kind != kindMaster || !from.of.isSeed() {
 		return
 	}
@@ -69,19 +69,19 @@ func (c *Core) hearSeedClaim(h *hello.Message, from *instance) {
 	if h.Master == m.name && h.ConfigEpoch > 0 {
 		return // a newer configuration of this group
 	}
-	if announced, known := c.addressAsKnown(h.MasterIP, h.MasterPort); known && announced.Same(m.addr) {
+	if announced, known := c.cachedAddress(h.MasterIP, h.MasterPort); known && announced.Same(m.addr) {
 		return
 	}
 	claims := &m.seed.claims
 	if claims[0].by != h.RunID {
 		claims[1] = claims[0]
 	}
-	claims[0] = strangerClaim{h.RunID, c.now.Mono}
+	claims[0] = foreignClaim{h.RunID, c.now.Mono}
 }
 
-// considerSeed checks whether a failover has replaced the seed m, by querying the server that m replicates from. It
+// detectReplacedSeed checks whether a failover has replaced the seed m, by querying the server that m replicates from. It
 // runs after each INFO of m, which is every second while m is a replica.
-func (c *Core) considerSeed(m *master) {
+func (c *Core) detectReplacedSeed(m *master) {
 	seed := c.seedFacts(m)
 	mayFollow := seed != nil && m.options.AdoptHandover && !c.inMaintenance(m)
 	if !mayFollow || !seed.MayBeFormerMaster() || c.sourceOf(&m.instance) != bestcopy.Outside {
@@ -92,11 +92,11 @@ func (c *Core) considerSeed(m *master) {
 		return // the leader queries the source again
 	}
 	round := 0
-	if g := m.guide; g != nil && m.reportsToFollow(g.addr) {
-		if !g.over {
+	if g := m.upstreamProbe; g != nil && m.reportsToFollow(g.addr) {
+		if !g.isDone {
 			return
 		}
-		if g.asked >= m.confSince && seed.IsReplacedBy(&g.info, g.listsMaster) {
+		if g.sentAt >= m.upstreamSince && seed.IsReplacedBy(&g.info, g.listsMaster) {
 			m.seed.isReplaced = true
 			c.logLine(event.LevelWarning, fmt.Sprintf("%s is a replica of %s, which has replaced it: the configuration file is outdated. "+
 				"If a tool manages that file, set `sentinel state-config-file`", m.describe(c), c.replicaName(g.addr)))
@@ -104,9 +104,9 @@ func (c *Core) considerSeed(m *master) {
 		}
 		round = g.round + 1
 	}
-	source, valid := c.address(m.info.MasterHost, m.info.MasterPort)
+	source, valid := c.addressOrLookup(m.info.MasterHost, m.info.MasterPort)
 	if valid && source.IP != "" && !c.mayBeUnresolvedService(m, source) {
-		c.callGuide(m, c.names.Rotate(source, round), round)
+		c.probeUpstream(m, c.names.Rotate(source, round), round)
 	}
 }
 

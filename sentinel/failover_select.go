@@ -14,23 +14,23 @@ import (
 
 // The leader waits here for the INFO that a decision needs, and then carries the decision out.
 
-// Waits of the selection, counted from the election or, for selectAny, from when INFO was
+// Waits of the selection, counted from the election or, for replyWait, from when INFO was
 // requested (E-50).
 const (
-	// selectSome is the wait for the other replicas once an eligible one has replied.
-	selectSome = 100 * time.Millisecond
-	// selectAny is the wait for any reply.
-	selectAny = 500 * time.Millisecond
-	// selectMax is the wait for a server to become eligible.
-	selectMax = 2 * time.Second
+	// otherReplicasWait is the wait for the other replicas once an eligible one has replied.
+	otherReplicasWait = 100 * time.Millisecond
+	// replyWait is the wait for any reply.
+	replyWait = 500 * time.Millisecond
+	// selectionTimeout is the wait for a server to become eligible.
+	selectionTimeout = 2 * time.Second
 )
 
-// hasToldOwner reports whether r has replied to CLUSTER NODES on its current connection, which shows the master that
+// hasReportedShardMaster reports whether r has replied to CLUSTER NODES on its current connection, which shows the master that
 // it follows. Outside a shard, it is always true.
 //
 // Rule: CL-36.
-func (r *replica) hasToldOwner() bool {
-	return r.of.shard == nil || r.of.shard.of.member(r.addr).toldAt > r.link.cmd.triedAt
+func (r *replica) hasReportedShardMaster() bool {
+	return r.of.shard == nil || r.of.shard.of.member(r.addr).nodesReportedAt > r.link.cmd.dialedAt
 }
 
 // awaitsNodeAheadOf reports whether a cluster node has more of m's data than best, and is ineligible only because it
@@ -41,14 +41,14 @@ func (m *master) awaitsNodeAheadOf(best *replica) bool {
 	return m.sdown && slices.ContainsFunc(m.replicas, func(r *replica) bool {
 		isAvailable := !r.sdown && r.connected() && !r.tried
 		isAhead := r.infoAt > m.sdownSince && r.info.ReplID == best.info.ReplID && r.info.Offset > best.info.Offset
-		return !r.hasToldOwner() && isAvailable && isAhead
+		return !r.hasReportedShardMaster() && isAvailable && isAhead
 	})
 }
 
-// anyEligible reports whether an election can achieve anything, now or when the requested INFO arrives.
+// electionMaySucceed reports whether an election can achieve anything, now or when the requested INFO arrives.
 //
 // Rule: E-14.
-func (c *Core) anyEligible(m *master) bool {
+func (c *Core) electionMaySucceed(m *master) bool {
 	if m.synchronous() {
 		return c.syncMaySucceed(m)
 	}
@@ -56,18 +56,18 @@ func (c *Core) anyEligible(m *master) bool {
 	if d.Action == bestcopy.Adopt || d.chosen() != nil || d.isPostponed() {
 		return !d.isPostponed()
 	}
-	return slices.ContainsFunc(m.replicas, func(r *replica) bool { return !r.sdown && r.connected() && !c.fresh(m, r) })
+	return slices.ContainsFunc(m.replicas, func(r *replica) bool { return !r.sdown && r.connected() && !c.hasFreshInfo(m, r) })
 }
 
-// fresh reports whether r's INFO is recent enough for a selection: its offset and role must postdate the event that
+// hasFreshInfo reports whether r's INFO is recent enough for a selection: its offset and role must postdate the event that
 // freshSince returns. A cluster node's CLUSTER NODES reply must be as recent.
 //
 // Rule: E-50, W-6, CL-36.
-func (c *Core) fresh(m *master, r *replica) bool {
+func (c *Core) hasFreshInfo(m *master, r *replica) bool {
 	since := c.freshSince(m)
 	// A full sync may have ended just before the replica was detached.
 	current := r.infoAt > since && (r.detachedAt == 0 || r.infoSentAt >= r.detachedAt)
-	return current && r.hasToldOwner() && (m.shard == nil || m.shard.of.member(r.addr).toldAt > since)
+	return current && r.hasReportedShardMaster() && (m.shard == nil || m.shard.of.member(r.addr).nodesReportedAt > since)
 }
 
 // freshSince is the time after which INFO must have arrived to count in a selection. Usually that is m's SDOWN,
@@ -78,12 +78,12 @@ func (c *Core) freshSince(m *master) time.Duration {
 	case m.failover.state >= stateSelectSlave && rolesMatter:
 		// Another leader may have promoted a server in between (E-54).
 		return m.failover.electedAt
-	case m.failover.kind.asksAnew() || !m.sdown:
+	case m.failover.kind.needsInfoSinceStart() || !m.sdown:
 		// A manual failover may have no SDOWN to count from.
 		return m.failover.startedAt
-	case m.maintained > m.sdownSince && !c.inMaintenance(m):
+	case m.maintenanceUntil > m.sdownSince && !c.inMaintenance(m):
 		// An operator ends maintenance as soon as the servers are ready, so earlier INFO is outdated.
-		return m.maintained
+		return m.maintenanceUntil
 	}
 	return m.sdownSince
 }
@@ -94,8 +94,8 @@ func (c *Core) freshSince(m *master) time.Duration {
 func (c *Core) awaitsInfo(m *master, d *decision) bool {
 	for _, r := range m.replicas {
 		// Whether a replica is in sync, or a cluster node is excluded, is known only when it has reported.
-		excluded := d.Basis == bestcopy.Current && m.shard == nil && c.bars(r, &m.failover.want) != nil
-		pending := r.connected() && !c.fresh(m, r) || r.reconnecting()
+		excluded := d.Basis == bestcopy.Current && m.shard == nil && c.exclusionOf(r, &m.failover.manualOptions) != nil
+		pending := r.connected() && !c.hasFreshInfo(m, r) || r.reconnecting()
 		if pending && !r.sdown && !r.tried && !excluded {
 			return true
 		}
@@ -111,7 +111,7 @@ func (r *replica) reconnecting() bool { return r.reconnectingSince(r.of.failover
 
 // reconnectWindow is how long a healthy replica can stay disconnected: the second between two
 // attempts to connect (B-111), and the time that the selection allows for a reply.
-const reconnectWindow = time.Second + selectSome
+const reconnectWindow = time.Second + otherReplicasWait
 
 // reconnectingSince reports whether r is disconnected after losing a working connection shortly before at, or since.
 // A server that refuses connections has stopped and is not worth waiting for.
@@ -130,8 +130,8 @@ func (c *Core) redialForSelection(r *replica, began time.Duration) {
 		return
 	}
 	// A server that drops each new connection gets only one extra attempt.
-	lastAttemptWorked := r.link.wellAt > cn.triedAt
-	if cn.triedAt < began || lastAttemptWorked {
+	lastAttemptWorked := r.link.lastValidReply > cn.dialedAt
+	if cn.dialedAt < began || lastAttemptWorked {
 		c.allowDialNow(cn)
 	}
 }
@@ -152,8 +152,8 @@ func (c *Core) pollAndAwaitMaster(m *master, d *decision) bool {
 	if ordinary || !c.responds(m) || m.infoAt > electedAt || m.shard != nil {
 		return false
 	}
-	if m.infoAsked < electedAt {
-		c.askAnew(&m.instance)
+	if m.infoQueriedAt < electedAt {
+		c.requestInfoNow(&m.instance)
 	}
 	return true
 }
@@ -164,26 +164,26 @@ func (c *Core) pollAndAwaitMaster(m *master, d *decision) bool {
 // Rule: E-50.
 func (c *Core) ensureInformed(m *master, d *decision) bool {
 	now := c.now.Mono
-	if c.pollAndAwaitMaster(m, d) && now < min(m.failover.electedAt+selectAny, c.selectEnd(m)) {
+	if c.pollAndAwaitMaster(m, d) && now < min(m.failover.electedAt+replyWait, c.selectEnd(m)) {
 		return false
 	}
 	// After a master has lost data, only a replica that has been compared with it is a candidate. The first
 	// to prove the loss may lag. A cluster shard cannot wait, because a full sync would replace its best copy.
-	awaitsComparison := d.Unfit && d.Comparing && !m.ofCluster()
-	if awaitsComparison && now < min(m.failover.electedAt+selectAny, c.selectEnd(m)) {
+	awaitsComparison := d.Unfit && d.Comparing && !m.belongsToCluster()
+	if awaitsComparison && now < min(m.failover.electedAt+replyWait, c.selectEnd(m)) {
 		return false
 	}
 	// A replica is not current until it has replied on its new connection, however fresh its last INFO is.
-	if slices.ContainsFunc(m.replicas, (*replica).awaitedAfterReset) && now < min(m.failover.someEnd(), c.selectEnd(m)) {
+	if slices.ContainsFunc(m.replicas, (*replica).awaitedAfterReset) && now < min(m.failover.otherReplicasWaitEnd(), c.selectEnd(m)) {
 		return false
 	}
-	if !c.awaitsInfo(m, d) || now >= min(c.anyEnd(m), c.selectEnd(m)) {
+	if !c.awaitsInfo(m, d) || now >= min(c.infoWaitEnd(m), c.selectEnd(m)) {
 		return true
 	}
 	for k, r := range m.replicas {
 		candidate := &d.replicas()[k].Candidate
-		if d.eligible(k) && !candidate.Foreign && !candidate.Unsynced && c.fresh(m, r) {
-			return now >= m.failover.someEnd()
+		if d.eligible(k) && !candidate.Foreign && !candidate.Unsynced && c.hasFreshInfo(m, r) {
+			return now >= m.failover.otherReplicasWaitEnd()
 		}
 	}
 	return false
@@ -210,20 +210,20 @@ func (c *Core) selectServer(m *master) {
 		c.restoreMaster(m, d)
 		return
 	case inTime && (m.awaitsNodeAheadOf(chosen.replica) || c.awaitsNames(m, chosen.replica)):
-	case !c.enoughGood(m):
+	case !c.hasEnoughGoodReplicas(m):
 	case m.failover.needsReplyFrom(chosen.replica):
 		c.queryCandidate(m, chosen.replica)
 		return
 	default:
 		if c.confirmLeadOrAbort(m) {
 			c.logChoice(m, d)
-			c.choose(m, chosen.replica)
+			c.selectForPromotion(m, chosen.replica)
 		}
 		return
 	}
 	if !inTime {
-		c.explainRejections(m, d)
-		c.noGoodReplica(m)
+		c.logSelectionFailure(m, d)
+		c.abortWithoutReplica(m)
 	}
 }
 
@@ -268,44 +268,44 @@ func (c *Core) restoreMaster(m *master, d *decision) {
 		m.openReport.MasterRoleRestored(c.now.Mono, c.replicaName(m.addr))
 	}
 	c.event(event.FailoverEnd, &m.instance, "")
-	c.attemptFailed(m, m.timing(c).AttemptPause()) // the outage lasts until the master reports its role
+	c.endFailedAttempt(m, m.timing(c).AttemptPause()) // the outage lasts until the master reports its role
 }
 
-// noGoodReplica aborts an attempt that has found no server to promote.
-func (c *Core) noGoodReplica(m *master) {
+// abortWithoutReplica aborts an attempt that has found no server to promote.
+func (c *Core) abortWithoutReplica(m *master) {
 	// If a promotion was sent, the event says that it failed, as in selectAgain.
-	if m.failover.sentOne {
+	if m.failover.promotionWasSent {
 		c.event(event.FailoverAbortSlaveTimeout, &m.instance, "")
 	} else {
 		c.event(event.FailoverAbortNoGoodSlave, &m.instance, "")
 	}
-	c.attemptFailed(m, m.timing(c).AttemptPause())
+	c.endFailedAttempt(m, m.timing(c).AttemptPause())
 }
 
-// someEnd is when the leader stops waiting for other replicas if an eligible one has replied. A manual
+// otherReplicasWaitEnd is when the leader stops waiting for other replicas if an eligible one has replied. A manual
 // failover is not urgent, so a short stall of the preferred replica must not override its priority.
-func (f *failover) someEnd() time.Duration {
+func (f *failover) otherReplicasWaitEnd() time.Duration {
 	if f.kind.isManual() {
-		return f.electedAt + selectAny
+		return f.electedAt + replyWait
 	}
-	return f.electedAt + selectSome
+	return f.electedAt + otherReplicasWait
 }
 
-// anyEnd is when the leader stops waiting for INFO altogether.
-func (c *Core) anyEnd(m *master) time.Duration {
+// infoWaitEnd is when the leader stops waiting for INFO altogether.
+func (c *Core) infoWaitEnd(m *master) time.Duration {
 	if m.failover.kind.isManual() {
-		return m.failover.someEnd()
+		return m.failover.otherReplicasWaitEnd()
 	}
-	return c.freshSince(m) + selectAny
+	return c.freshSince(m) + replyWait
 }
 
 // selectEnd is when the attempt is aborted if no server could be selected.
 func (c *Core) selectEnd(m *master) time.Duration {
 	f := &m.failover
-	end := max(f.stateSince, f.catchUp.progressAt) + selectMax
+	end := max(f.stateSince, f.catchUp.progressAt) + selectionTimeout
 	// An earlier attempt in this outage may have failed only because the servers reply slowly.
 	if m.sdown && m.election.failed[c.self()] {
-		end += selectMax
+		end += selectionTimeout
 	}
 	// With a short failover-timeout, the voters' locks end first. Each new leader would then restart the wait,
 	// indefinitely.
@@ -318,18 +318,18 @@ func (c *Core) selectEnd(m *master) time.Duration {
 // selectDue is when one of the selection's waits ends.
 func (c *Core) selectDue(m *master) time.Duration {
 	f := &m.failover
-	waitEnd := c.nextOf(c.selectEnd(m), f.someEnd(), c.anyEnd(m), f.electedAt+selectAny, f.learnedUntil, c.retryEnd(m), m.candidateLimit())
+	waitEnd := c.earliestFuture(c.selectEnd(m), f.otherReplicasWaitEnd(), c.infoWaitEnd(m), f.electedAt+replyWait, f.learnedReplicasUntil, c.retryEnd(m), m.candidateLimit())
 	return min(waitEnd, c.leadershipDue(m))
 }
 
-// explainRejections logs why no server was selected.
+// logSelectionFailure logs why no server was selected.
 //
 // Rule: E-50.
-func (c *Core) explainRejections(m *master, d *decision) {
+func (c *Core) logSelectionFailure(m *master, d *decision) {
 	c.logNotAdopted(m, d)
 	c.logRejections(m, d)
 	switch {
-	case !c.enoughGood(m):
+	case !c.hasEnoughGoodReplicas(m):
 		c.logLine(event.LevelWarning, fmt.Sprintf("Failover of '%s' refused: %s, min-good-replicas is %d", m.name, plural.Count(c.goodReplicas(m), "good replica"), m.options.MinGoodReplicas))
 	case d.Guarded:
 		c.logLine(event.LevelWarning, "Failover of '"+m.name+"' aborted: "+refusal.NotInSyncAdvice)

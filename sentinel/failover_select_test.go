@@ -57,13 +57,13 @@ func TestSelectionWaitsForAReconnectingReplica(t *testing.T) {
 func TestSelectionWaitsForTheFirstReplyOnANewConnection(t *testing.T) {
 	c, m, d := selecting(t)
 	m.role = replication.Master
-	c.now.Mono += 2 * selectAny
+	c.now.Mono += 2 * replyWait
 	m.failover.electedAt = c.now.Mono
 	m.failover.stateSince = c.now.Mono
 	require.True(t, c.ensureInformed(m, d))
-	m.replicas[1].link.cmd.triedAt = c.now.Mono
+	m.replicas[1].link.cmd.dialedAt = c.now.Mono
 	require.False(t, c.ensureInformed(m, d))
-	c.now.Mono += selectSome
+	c.now.Mono += otherReplicasWait
 	require.True(t, c.ensureInformed(m, d))
 }
 
@@ -71,7 +71,7 @@ func TestSelectionWaitsForTheFirstReplyOnANewConnection(t *testing.T) {
 func TestInfoRequestedBeforeASwitchIsUsed(t *testing.T) {
 	c, m := masterWithOneReplica(t)
 	r := m.replicas[0]
-	c.dispatch(r.link, pending{is: sendInfo, at: c.now.Mono}, resp.Str("role:slave\r\nmaster_replid:"+peerID(1)+"\r\n"))
+	c.dispatch(r.link, pending{kind: sendInfo, sentAt: c.now.Mono}, resp.Str("role:slave\r\nmaster_replid:"+peerID(1)+"\r\n"))
 	require.Equal(t, peerID(1), r.info.ReplID)
 }
 
@@ -91,7 +91,7 @@ func TestReinstatedMasterEndsTheElectionPause(t *testing.T) {
 	c, m := masterWithOneReplica(t)
 	m.reinstated = true
 	m.election.pauseUntil = c.now.Mono + time.Minute
-	c.roleChanged(&m.instance, replication.Master)
+	c.recordRoleChange(&m.instance, replication.Master)
 	require.Equal(t, never, m.election.pauseUntil)
 }
 
@@ -109,9 +109,9 @@ func TestKeepingASynchronousMasterNeedsItsMembers(t *testing.T) {
 // The master's latest offset shows whether it has outgrown a replica.
 func TestRestartedMasterIsPolledFastUntilItIsAccepted(t *testing.T) {
 	c, m := masterWithOneReplica(t)
-	require.Greater(t, c.masterInfoPeriod(m), fastInfo)
+	require.Greater(t, c.masterInfoPeriod(m), fastInfoPeriod)
 	m.copies.history.Pending = 1
-	require.Equal(t, fastInfo, c.masterInfoPeriod(m))
+	require.Equal(t, fastInfoPeriod, c.masterInfoPeriod(m))
 }
 
 // Rule: E-50.
@@ -120,8 +120,8 @@ func TestSelectionRedialsOncePerWorkingConnection(t *testing.T) {
 	r, electedAt := m.replicas[1], m.failover.electedAt
 	redials := func(triedAt, repliedAt time.Duration) bool {
 		r.link.cmd.state = connClosed
-		r.link.cmd.triedAt = triedAt
-		r.link.wellAt = repliedAt
+		r.link.cmd.dialedAt = triedAt
+		r.link.lastValidReply = repliedAt
 		r.link.interruptedAt = repliedAt
 		c.redialForSelection(r, electedAt)
 		return c.dialDue(&r.link.cmd) <= c.now.Mono

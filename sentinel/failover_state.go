@@ -12,7 +12,7 @@ type replicaAttempt struct {
 	promotionSent        sentPromotion
 	reconf               reconfState   // its progress in following the new master
 	sentAt               time.Duration // when it was pointed to the promoted replica
-	left                 bool          // it did not follow the new master yet at the switch (E-56)
+	awaitsRepoint        bool          // it did not follow the new master yet at the switch (E-56)
 	tried                bool          // its promotion was tried in this failover and failed (E-53)
 	unconfirmedPromotion bool          // it was sent a promotion that has not been announced (E-53, E-54)
 }
@@ -20,10 +20,10 @@ type replicaAttempt struct {
 // clearAttempt discards the state of this Sentinel's attempt, and reschedules the instances whose polling it
 // affected.
 func (c *Core) clearAttempt(m *master) {
-	c.endAck(m)
+	c.releaseSwitchover(m)
 	m.failover = failover{}
 	c.touch(&m.instance) // it may be sent hellos again (G-17)
-	c.touchOthers(m)
+	c.sweepClusterOf(m)
 }
 
 // endAttempt ends this Sentinel's attempt without a switch. It publishes nothing: the caller publishes the event that
@@ -40,13 +40,13 @@ func (c *Core) endAttempt(m *master) {
 	c.touch(&m.node)
 }
 
-// postponed restarts the election timer of a manual failover when TILT ends. No votes could be requested during TILT,
+// restartElectionAfterTilt restarts the election timer of a manual failover when TILT ends. No votes could be requested during TILT,
 // so the attempt would otherwise time out or be forced without a real election.
 //
 // Rule: B-740, B-803, E-61, E-63.
-func (c *Core) postponed(m *master) {
+func (c *Core) restartElectionAfterTilt(m *master) {
 	f := &m.failover
-	if !f.kind.waitsOutTilt() || f.state != stateWaitStart {
+	if !f.kind.restartsAfterTilt() || f.state != stateWaitStart {
 		return
 	}
 	f.startedAt = c.now.Mono
@@ -62,18 +62,18 @@ func (f *failover) begin(kind failoverKind, epoch quorum.Epoch, now time.Duratio
 
 // startManual starts a manual failover with the given options.
 func (c *Core) startManual(m *master, want failoverRequest) {
-	c.start(m, byHand)
-	m.failover.want = want
+	c.startAttempt(m, kindManual)
+	m.failover.manualOptions = want
 }
 
 // notePromotionSent records that some server may become a master through this attempt.
-func (f *failover) notePromotionSent() { f.sentOne = true }
+func (f *failover) notePromotionSent() { f.promotionWasSent = true }
 
 // restartPromotionWait gives the promoted replica the full time to report its new role.
 func (f *failover) restartPromotionWait(now time.Duration) { f.sentAt = now }
 
 // awaitLearnedReplicas delays the selection, so that replicas that a peer has just named can reply.
-func (f *failover) awaitLearnedReplicas(now time.Duration) { f.learnedUntil = now + selectAny }
+func (f *failover) awaitLearnedReplicas(now time.Duration) { f.learnedReplicasUntil = now + replyWait }
 
 // countPoll counts an INFO reply of the promoted replica.
 func (f *failover) countPoll() { f.polls++ }

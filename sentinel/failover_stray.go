@@ -16,29 +16,29 @@ type following struct {
 	departures int           // how often it has recently been moved out of the group
 }
 
-// fixTime is when r, which follows another server than m, may be pointed back. A replica that a failover left behind
+// repointTime is when r, which follows another server than m, may be pointed back. A replica that a failover left behind
 // is corrected soon, unless the leader is alive and may still be pacing it with parallel-syncs. One that an operator
 // or another Sentinel has moved is left for at least failover-timeout, as in Redis Sentinel.
 //
 // Rule: B-523, E-59, R-24, W-14.
-func (c *Core) fixTime(m *master, r *replica) time.Duration {
+func (c *Core) repointTime(m *master, r *replica) time.Duration {
 	if c.joinsImmediately(m, r) || c.reattachesNow(m, r) {
-		return r.confSince
+		return r.upstreamSince
 	}
-	since := max(r.confSince, r.lastDown())
+	since := max(r.upstreamSince, r.lastDown())
 	if !m.leftBehind(r) {
-		return since + r.patience()
+		return since + r.repointDelay()
 	}
 	// Writes need replicas, and a later election may have ended the leader's reconfiguration (SY-13).
 	if m.synchronous() && c.hasSyncSlot(m) {
 		return since + syncRetry
 	}
 	// If the leader is gone, its pacing need not be respected.
-	if at, takesOver := c.handover(m); takesOver {
+	if at, takesOver := c.repointTakeoverTime(m); takesOver {
 		return at
 	}
 	wait := m.failoverTimeout
-	paced := m.switched.by != "" && c.now.Mono-m.switched.at < m.failoverTimeout && m.alive(m.switched.by)
+	paced := m.switched.by != "" && c.now.Mono-m.switched.at < m.failoverTimeout && m.isPeerUp(m.switched.by)
 	// The candidate of an unfinished vote may be promoting this very replica.
 	undecided := m.ballot.Unfinished(m.configEpoch)
 	// An election that restores a restarted master never produces a new configuration, so the replicas
@@ -46,7 +46,7 @@ func (c *Core) fixTime(m *master, r *replica) time.Duration {
 	if r.restartedWithOtherSource() {
 		undecided = c.awaitsLeader(m)
 	}
-	if c.hasSyncSlot(m) && c.confirmed(m) && !paced && !undecided {
+	if c.hasSyncSlot(m) && c.isConfirmedByMajority(m) && !paced && !undecided {
 		wait = min(wait, 2*c.params.PublishPeriod)
 	}
 	return since + wait
@@ -65,11 +65,11 @@ func (m *master) leftBehind(r *replica) bool {
 	if r.joinedAt != never && !r.restartedWithOtherSource() {
 		return false
 	}
-	if r.info.Detached() || slices.ContainsFunc(m.former, r.followsAddr) {
+	if r.info.Detached() || slices.ContainsFunc(m.formerAddrs, r.followsAddr) {
 		return true
 	}
-	source := m.followedBy(r)
-	return source != nil && (source.sdown || source.infoAt == never || source.stray())
+	source := m.sourceReplicaOf(r)
+	return source != nil && (source.sdown || source.infoAt == never || source.isStray())
 }
 
 // restartedWithOtherSource reports whether r has neither followed the master nor had a link since it
@@ -78,8 +78,8 @@ func (r *replica) restartedWithOtherSource() bool {
 	return r.process.unchecked && r.info.LinkDown < 0 && r.runID != r.followedAs
 }
 
-// followedBy is the other replica of m that r replicates from, or nil.
-func (m *master) followedBy(r *replica) *replica {
+// sourceReplicaOf is the other replica of m that r replicates from, or nil.
+func (m *master) sourceReplicaOf(r *replica) *replica {
 	for _, o := range m.replicas {
 		if o != r && r.followsAddr(o.addr) {
 			return o
@@ -108,34 +108,34 @@ func (c *Core) noteMove(r *replica) {
 	}
 	r.follows = false
 	// A move within the group, or a detachment, does not suggest that another group claims it.
-	if m.followedBy(r) != nil || r.info.Detached() {
+	if m.sourceReplicaOf(r) != nil || r.info.Detached() {
 		return
 	}
 	// This uses the wait from before the departure is counted.
-	if c.now.Mono-r.joinedAt > staysFor*r.patience() {
+	if c.now.Mono-r.joinedAt > departureResetFactor*r.repointDelay() {
 		r.departures = 0
 	}
 	r.departures = min(r.departures+1, maxDepartures)
 }
 
 const (
-	// staysFor times its last wait is how long a replica must stay before its departures are forgotten.
-	staysFor = 4
+	// departureResetFactor times its last wait is how long a replica must stay before its departures are forgotten.
+	departureResetFactor = 4
 	// maxDepartures limits the wait to 2^15 failover timeouts.
 	maxDepartures = 16
 )
 
-// patience is how long r stays with a source that was set deliberately: failover-timeout, doubled for each repeated
+// repointDelay is how long r stays with a source that was set deliberately: failover-timeout, doubled for each repeated
 // departure from the group.
 //
 // Rule: B-523, R-24.
-func (r *replica) patience() time.Duration {
+func (r *replica) repointDelay() time.Duration {
 	wait := r.of.failoverTimeout
-	if r.of.followedBy(r) != nil {
+	if r.of.sourceReplicaOf(r) != nil {
 		return wait
 	}
-	// The bound keeps staysFor times the wait, added to a time, below farAway.
-	for k := 1; k < r.departures && wait < farAway/staysFor/4; k++ {
+	// The bound keeps departureResetFactor times the wait, added to a time, below farAway.
+	for k := 1; k < r.departures && wait < farAway/departureResetFactor/4; k++ {
 		wait *= 2
 	}
 	return wait
@@ -157,21 +157,21 @@ func (c *Core) ensureMasterInfoSince(m *master, since time.Duration) bool {
 	return false
 }
 
-// serves reports whether m has listed r as its replica since r last changed its source. If so, r follows m, even if
+// confirmsReplica reports whether m has listed r as its replica since r last changed its source. If so, r follows m, even if
 // it uses another address for it.
 //
 // Rule: R-24.
-func (m *master) serves(r *replica) bool {
+func (m *master) confirmsReplica(r *replica) bool {
 	// An older list may describe r before the change.
-	if m.infoAt <= r.confSince || m.role != replication.Master {
+	if m.infoAt <= r.upstreamSince || m.role != replication.Master {
 		return false
 	}
 	// The master lists a crashed replica until that connection times out.
-	return m.listed(r) != nil && !m.awaitsRole(&r.info)
+	return m.infoEntryOf(r) != nil && !m.awaitsRole(&r.info)
 }
 
-// listed is r's entry in m's INFO, or nil.
-func (m *master) listed(r *replica) *replication.Reported {
+// infoEntryOf is r's entry in m's INFO, or nil.
+func (m *master) infoEntryOf(r *replica) *replication.Reported {
 	for k := range m.info.Replicas {
 		rep := &m.info.Replicas[k]
 		if isReportedAs(r.addr, rep) {
@@ -188,7 +188,7 @@ func isReportedAs(addr replication.Addr, rep *replication.Reported) bool {
 
 // streamsTo reports whether m lists r as online.
 func (m *master) streamsTo(r *replica) bool {
-	rep := m.listed(r)
+	rep := m.infoEntryOf(r)
 	return rep != nil && rep.Online
 }
 
@@ -200,7 +200,7 @@ func (c *Core) followsAlias(m *master, r *replica) bool {
 	if m.runID == "" {
 		return false
 	}
-	if o := m.followedBy(r); o != nil && o.runID == m.runID {
+	if o := m.sourceReplicaOf(r); o != nil && o.runID == m.runID {
 		return true
 	}
 	// The address may be monitored in another group. The run ID identifies one process under both names.
@@ -219,34 +219,34 @@ func (c *Core) followsAlias(m *master, r *replica) bool {
 func (c *Core) outvoted(m *master) bool {
 	others := 0
 	for _, p := range m.peers {
-		if c.tells(p) && p.said.epoch == m.configEpoch && p.said.addr.Host != "" && !p.said.addr.Same(m.addr) {
+		if c.hasCurrentHello(p) && p.announcedConfig.epoch == m.configEpoch && p.announcedConfig.addr.Host != "" && !p.announcedConfig.addr.Same(m.addr) {
 			others++
 		}
 	}
 	return others >= quorum.Majority(m.voters())
 }
 
-// formerKept is how many former addresses of a master are remembered.
-const formerKept = 8
+// maxFormerAddrs is how many former addresses of a master are remembered.
+const maxFormerAddrs = 8
 
 // noteFormer remembers a former address of m, so that leftBehind recognizes replicas that still follow it.
 //
 // Rule: R-24.
 func (m *master) noteFormer(a replication.Addr) {
-	if len(m.former) == formerKept {
-		m.former = append(m.former[:0], m.former[1:]...)
+	if len(m.formerAddrs) == maxFormerAddrs {
+		m.formerAddrs = append(m.formerAddrs[:0], m.formerAddrs[1:]...)
 	}
-	m.former = append(m.former, a)
+	m.formerAddrs = append(m.formerAddrs, a)
 }
 
-// handoverAfter is how long after a failed leader's last hello another Sentinel finishes its repointing (E-59).
-const handoverAfter = 2 * time.Second
+// repointTakeoverDelay is how long after a failed leader's last hello another Sentinel finishes its repointing (E-59).
+const repointTakeoverDelay = 2 * time.Second
 
-// handover reports whether this Sentinel must finish the repointing, because the leader that announced the current
+// repointTakeoverTime reports whether this Sentinel must finish the repointing, because the leader that announced the current
 // configuration is gone, and from when.
 //
 // Rule: E-59.
-func (c *Core) handover(m *master) (at time.Duration, takesOver bool) {
+func (c *Core) repointTakeoverTime(m *master) (at time.Duration, takesOver bool) {
 	p := m.findPeer(m.switched.by)
 	if p == nil || c.now.Mono-m.switched.at >= m.failoverTimeout {
 		return 0, false
@@ -259,25 +259,27 @@ func (c *Core) handover(m *master) (at time.Duration, takesOver bool) {
 		// The INFO that frees a slot causes another check.
 		return farAway, true
 	}
-	return p.heardAt + handoverAfter, true
+	return p.helloReceivedAt + repointTakeoverDelay, true
 }
 
 // hasSyncSlot reports whether parallel-syncs allows repointing another replica. A file may set it below 1
 // which must not leave replicas on the old master permanently.
-func (c *Core) hasSyncSlot(m *master) bool { return c.syncing(m) < max(m.options.ParallelSyncs, 1) }
+func (c *Core) hasSyncSlot(m *master) bool {
+	return c.countSyncingReplicas(m) < max(m.options.ParallelSyncs, 1)
+}
 
-// syncing counts the replicas that occupy a parallel-syncs slot outside this Sentinel's own failover: those that are
+// countSyncingReplicas counts the replicas that occupy a parallel-syncs slot outside this Sentinel's own failover: those that are
 // synchronizing with m, or were pointed to it recently and may begin to.
 //
 // Rule: E-56, E-59.
-func (c *Core) syncing(m *master) int {
+func (c *Core) countSyncingReplicas(m *master) int {
 	n := 0
 	for _, r := range m.replicas {
 		follows := r.role == replication.Replica && r.followsAddr(m.addr)
-		changedAt := max(r.demotedAt, r.confSince)
+		changedAt := max(r.demotedAt, r.upstreamSince)
 		switch {
 		case r.sdown || follows && r.info.LinkUp:
-		case c.now.Mono-r.demotedAt < demoteAgain:
+		case c.now.Mono-r.demotedAt < repointInterval:
 			n++ // its INFO does not show the command yet
 		case follows && (r.info.Syncing || c.now.Mono-changedAt <= c.params.SlaveReconfTimeout):
 			n++
@@ -286,8 +288,8 @@ func (c *Core) syncing(m *master) int {
 	return n
 }
 
-// alive reports whether the peer with this run ID is known and not SDOWN.
-func (m *master) alive(runID string) bool {
+// isPeerUp reports whether the peer with this run ID is known and not SDOWN.
+func (m *master) isPeerUp(runID string) bool {
 	p := m.findPeer(runID)
 	return p != nil && !p.sdown
 }

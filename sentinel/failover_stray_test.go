@@ -31,7 +31,7 @@ func TestNobodyRepointsByAnAlias(t *testing.T) {
 			w := newWires(t, boot)
 			m, alias := w.c.byName["mm"], w.c.byName["alias"]
 			m.failoverTimeout = time.Second
-			w.pass(tickEvery)
+			w.pass(tickPeriod)
 			for _, port := range []int{7000, 26379, 26380} {
 				w.up(port, false)
 				w.pong(port)
@@ -49,7 +49,7 @@ func TestNobodyRepointsByAnAlias(t *testing.T) {
 			info := func(i *instance, text string) {
 				i.readInfo(text)
 				i.infoAt = w.now.Mono
-				w.c.learn(i)
+				w.c.applyInfo(i)
 			}
 			r := m.replicas[0]
 			info(&r.instance, "role:slave\r\nmaster_host:"+tc.at+"\r\nmaster_port:6379\r\nmaster_link_status:up\r\n")
@@ -60,7 +60,7 @@ func TestNobodyRepointsByAnAlias(t *testing.T) {
 				master += "slave0:ip=10.0.0.2,port=7000,state=online,offset=0,lag=0\r\n"
 			}
 			info(&m.instance, master)
-			w.c.considerRole(m, r)
+			w.c.repointIfStray(m, r)
 			require.Equal(t, tc.repoints, r.demotedAt == w.now.Mono)
 		})
 	}

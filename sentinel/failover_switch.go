@@ -17,14 +17,14 @@ import (
 func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 	invariant.That(c.byName[m.name] == m, "K-2.9", "switching %s, which is no longer monitored", m.name)
 	isMissed := by != "" && m.missedSwitch()
-	c.changeMaster(m)
+	c.markMasterChanged(m)
 	endsMigration := m.endsMigration(addr, by == "")
 	m.left = c.seedLeftFor(m, addr)
 	c.noteReplacement(m, addr)
 	old, oldLink, oldID := m.addr, m.link, m.runID
 	m.noteFormer(old)
 	c.noteSwitch(m)
-	c.notePassed(m, addr)
+	c.recordShardSwitch(m, addr)
 	replicas := m.takeReplicas()
 	links := map[*replica]*link{}
 	var promotedLink *link
@@ -34,7 +34,7 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 	for _, r := range replicas {
 		if r.addr.Same(addr) {
 			if promotedLink != nil {
-				c.discard(promotedLink) // two replicas had different names for this address
+				c.discardLink(promotedLink) // two replicas had different names for this address
 			}
 			promotedLink = r.link
 			m.takeProcessOf(r)
@@ -45,12 +45,12 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 		links[r] = r.link
 		// The link outlives the instance, because commands that were just queued on it must still be sent (E-56,
 		// W-16).
-		c.dismiss(&r.instance)
+		c.unscheduleInstance(&r.instance)
 	}
 	// The address is part of the index and of every event's text, so it changes before anything is published.
 	c.changeAddr(&m.instance, addr)
 	c.reindex(m, old)
-	c.becomeMaster(m, promotedLink, &promoted)
+	c.resetForNewMaster(m, promotedLink, &promoted)
 	m.switched = switched{at: c.now.Mono, wall: status.Moment(c.now.Wall), by: by, count: m.switched.count + 1}
 	if isMissed {
 		m.switched.wall = 0
@@ -68,8 +68,8 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 		m.endOlderHold()
 		c.newDemotedReplica(m, old, oldLink, oldID, former, oldProcess)
 	} else {
-		// The address is unchanged, and becomeMaster has given m another link, so the old one is unused.
-		c.discard(oldLink)
+		// The address is unchanged, and resetForNewMaster has given m another link, so the old one is unused.
+		c.discardLink(oldLink)
 	}
 	if endsMigration {
 		c.forgetSource(m)
@@ -91,11 +91,11 @@ func (m *master) missedSwitch() bool {
 func (c *Core) publishSwitch(m *master, by string) {
 	// A switch that a peer has announced is on that peer's disk. This Sentinel's own must wait for its write (E-40).
 	if by != "" {
-		c.publishHeardView(m)
+		c.publishPeerView(m)
 	} else {
 		c.publishView(m)
 	}
-	c.helloAll(m)
+	c.broadcastHello(m)
 	for _, r := range m.replicas {
 		c.event(event.Slave, &r.instance, "")
 	}
@@ -111,9 +111,9 @@ func (c *Core) newReplicaFrom(old *replica, l *link) {
 	r.identity, r.record, r.process = old.identity, old.record.Switched(min(now, old.interruptedAt)), old.process
 }
 
-// becomeMaster resets the state of m that described the old master. promotedLink is the link of the replica that
+// resetForNewMaster resets the state of m that described the old master. promotedLink is the link of the replica that
 // replaces it, or nil if that server was unknown. promoted is its INFO as a master, if it has sent any.
-func (c *Core) becomeMaster(m *master, promotedLink *link, promoted *replication.Info) {
+func (c *Core) resetForNewMaster(m *master, promotedLink *link, promoted *replication.Info) {
 	i := &m.instance
 	m.resetDown()
 	// The vote was about the old address. Its epoch is kept, so that no second vote is granted in it.
@@ -121,7 +121,7 @@ func (c *Core) becomeMaster(m *master, promotedLink *link, promoted *replication
 	m.election.reset()
 	m.seed = seedEvidence{}
 	c.clearAttempt(m)
-	m.disputed, m.restUntil, m.abortedAt = never, never, never
+	m.disputedSince, m.repointUntil, m.abortSentAt = never, never, never
 	m.resetInfo(c.now.Mono, promoted)
 	c.switchCopies(m, promoted)
 	m.lagState.reset()
@@ -129,7 +129,7 @@ func (c *Core) becomeMaster(m *master, promotedLink *link, promoted *replication
 	if promotedLink == nil {
 		c.attachNewLink(i)
 	} else {
-		c.adopt(i, promotedLink)
+		c.transferLink(i, promotedLink)
 	}
 	c.touch(i)
 }
@@ -137,8 +137,8 @@ func (c *Core) becomeMaster(m *master, promotedLink *link, promoted *replication
 // rebuildReplica creates a replica that uses an existing link.
 func (c *Core) rebuildReplica(m *master, addr replication.Addr, l *link) *replica {
 	r := c.newReplica(m, addr)
-	c.discard(r.link)
-	c.adopt(&r.instance, l)
+	c.discardLink(r.link)
+	c.transferLink(&r.instance, l)
 	return r
 }
 
@@ -157,5 +157,5 @@ type switched struct {
 func (c *Core) newDemotedReplica(m *master, addr replication.Addr, l *link, runID string, record replication.Record, p process) {
 	r := c.rebuildReplica(m, addr, l)
 	c.expectStaleClients(r)
-	r.identity, r.record, r.process = identity{member: runID, masterAt: max(c.now.Mono, 1)}, record, p
+	r.identity, r.record, r.process = identity{memberRunID: runID, masterAt: max(c.now.Mono, 1)}, record, p
 }

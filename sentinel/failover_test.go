@@ -23,7 +23,7 @@ func alone(t *testing.T, replicas int) *wires {
 	t.Helper()
 	w := newWires(t, down(around(watched("mm", "10.0.0.1", 6379, 1), replicas, 0), time.Second))
 	w.c.masters[0].discoverySince = never
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	ports := []int{6379}
 	for i := range replicas {
 		ports = append(ports, 7000+i)
@@ -92,7 +92,7 @@ func TestActsWaitForTheDisk(t *testing.T) {
 func TestStrictDurability(t *testing.T) {
 	for _, strict := range []bool{false, true} {
 		w := alone(t, 1)
-		w.c.general.StrictDurability = strict
+		w.c.globalConf.StrictDurability = strict
 		w.put(Persisted{Seq: w.c.seq, Reason: "No space left on device"})
 		require.Equal(t, !strict, w.c.masters[0].failover.state == stateWaitPromotion)
 		require.Contains(t, w.ask("INFO").Str, "No space left on device")
@@ -117,9 +117,9 @@ func TestRefusedPromotion(t *testing.T) {
 		{"no config file", resp.List(resp.OK, resp.Err("ERR The server is running without a config file"), resp.Int(1), resp.Int(1)), resp.Value{Kind: resp.None}, "slave", stateWaitPromotion},
 		{"discarded", aborted, resp.OK, "master", stateNone},
 		{"discarded, still a replica", aborted, resp.OK, "slave", stateWaitPromotion},
-		{"MULTI refused, done all the same", resp.Err("ERR EXEC without MULTI"), resp.OK, "master", stateNone},
+		{"MULTI refused, done anyway", resp.Err("ERR EXEC without MULTI"), resp.OK, "master", stateNone},
 		{"SLAVEOF refused", resp.List(inCluster, resp.OK, resp.Int(1), resp.Int(1)), inCluster, "slave", stateNone},
-		{"SLAVEOF refused, a master all the same", resp.List(inCluster, resp.OK, resp.Int(1), resp.Int(1)), inCluster, "master", stateNone},
+		{"SLAVEOF refused, a master anyway", resp.List(inCluster, resp.OK, resp.Int(1), resp.Int(1)), inCluster, "master", stateNone},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			w := alone(t, 1)
@@ -188,7 +188,7 @@ func TestNoSlaveOfAloneAfterAVote(t *testing.T) {
 		m := w.c.masters[0]
 		r := m.replicas[0]
 		r.role, r.roleSince = replication.Master, w.now.Mono
-		w.c.follow(r, m.addr)
+		w.c.repointReplica(r, m.addr)
 		w.pass(time.Millisecond)
 		if voted {
 			w.take(w.do("SENTINEL", "is-master-down-by-addr", "10.0.0.1", "6379", "5", peerID(0)))
@@ -218,12 +218,12 @@ func TestInProgressHasNoLimitOfItsOwn(t *testing.T) {
 	require.Equal(t, to, m.addr, "the switch does not wait for it")
 	r = m.findReplica(r.addr)
 	require.Equal(t, reconfInProgress, r.reconf)
-	require.True(t, r.left)
+	require.True(t, r.awaitsRepoint)
 	require.Equal(t, stateNone, m.failover.state)
-	w.c.start(m, byHand)
-	require.Equal(t, never, m.restUntil, "a new failover ends what the last one left")
+	w.c.startAttempt(m, kindManual)
+	require.Equal(t, never, m.repointUntil, "a new failover ends what the last one left")
 	require.Equal(t, reconfNone, r.reconf)
-	require.False(t, r.left)
+	require.False(t, r.awaitsRepoint)
 }
 
 // +switch-master is immediate if no other replica needs repointing, and the new master keeps its connection.
@@ -240,7 +240,7 @@ func TestSwitchKeepsTheConnection(t *testing.T) {
 	require.Equal(t, cmd, m.link.cmd.id)
 	require.Equal(t, pub, m.link.pub.id)
 	require.Len(t, w.dials, dials)
-	require.Contains(t, cmds, "PING", "its clocks begin anew, with a PING at once")
+	require.Contains(t, cmds, "PING", "its timers restart with an immediate PING")
 }
 
 // A promoted replica that dies while the others are repointed still becomes the master, and stays SDOWN.
@@ -250,7 +250,7 @@ func TestPromotedDiesInReconf(t *testing.T) {
 	w := alone(t, 2)
 	m := w.promote()
 	promoted := m.failover.promoted
-	m.downAfter, promoted.link.after = 300*time.Millisecond, 0 // before the switch is made in any case
+	m.downAfter, promoted.link.cachedDownAfter = 300*time.Millisecond, 0 // before the switch is made in any case
 	m.eachInstance(func(i *instance) {
 		w.c.touch(i)
 		w.c.touch(i.link)
@@ -327,7 +327,7 @@ func fleet(t *testing.T, n int) *wires {
 	require.NoError(t, err)
 	w.c = c
 	c.Start()
-	w.take(w.wait(tickEvery))
+	w.take(w.wait(tickPeriod))
 	for _, id := range append([]LinkID(nil), w.open...) {
 		w.put(LinkUp{Link: id, Local: "10.9.9.9"})
 	}
@@ -388,10 +388,10 @@ func TestRecoveredMasterIsSpared(t *testing.T) {
 	m.sdown = true
 	require.Equal(t, stateSelectSlave, elected(failover{state: stateSelectSlave}), "it is down")
 	m.sdown = false
-	require.Equal(t, stateSelectSlave, elected(failover{state: stateSelectSlave, kind: byHand}), "by hand")
-	for k := range sparedMost {
+	require.Equal(t, stateSelectSlave, elected(failover{state: stateSelectSlave, kind: kindManual}), "by hand")
+	for k := range maxRecoveryAborts {
 		isRepeatedSelection := k == 0
-		require.Equal(t, stateNone, elected(failover{state: stateSelectSlave, sentOne: isRepeatedSelection}))
+		require.Equal(t, stateNone, elected(failover{state: stateSelectSlave, promotionWasSent: isRepeatedSelection}))
 		require.Zero(t, m.election.attempts+m.election.lost+len(m.election.failed))
 		require.Equal(t, never, m.election.pauseUntil)
 	}
@@ -419,7 +419,7 @@ func TestDeadlinesThatHavePassed(t *testing.T) {
 	t.Run("a manual failover whose write does not return", func(t *testing.T) {
 		w := alone(t, 1)
 		m := w.c.masters[0]
-		m.failover.kind = byHand
+		m.failover.kind = kindManual
 		w.pass(m.timing(w.c).Election() + time.Second)
 		require.Equal(t, stateWaitStart, m.failover.state)
 	})
@@ -440,21 +440,21 @@ func TestDeadlinesThatHavePassed(t *testing.T) {
 	t.Run("a PING that has no place behind what is unanswered", func(t *testing.T) {
 		w := alone(t, 1)
 		l := w.c.masters[0].replicas[0].link
-		for !l.full() {
+		for !l.isFull() {
 			w.c.sendNow(&l.cmd, pending{}, []string{"X"})
 		}
 		w.pong(7000)
 		for range 10 {
 			w.pass(100 * time.Millisecond)
 		}
-		require.True(t, l.full())
-		require.False(t, l.waits)
+		require.True(t, l.isFull())
+		require.False(t, l.isPingPending)
 		for _, s := range w.sent[w.to(7000, false)] {
-			if s.Cmds[0][0] == "X" && l.full() {
+			if s.Cmds[0][0] == "X" && l.isFull() {
 				w.put(Answer{Tag: s.Tag, Value: resp.Status("OK")})
 			}
 		}
-		require.True(t, l.waits, "now it has")
+		require.True(t, l.isPingPending, "now it has")
 	})
 }
 
@@ -469,7 +469,7 @@ func TestWhoQueuesEverythingIsDialledOnceAPeriod(t *testing.T) {
 	w.reply(7000, "MULTI", resp.Err("NOPERM this user has no permissions to run the 'multi' command"))
 	dialled, old := w.c.lastLink, w.to(7000, false)
 	for l := w.c.conns[old].link; l.cmd.id == old; {
-		l.cmd.triedAt = w.now.Mono
+		l.cmd.dialedAt = w.now.Mono
 		w.reply(7000, "SLAVEOF", resp.Status("QUEUED"))
 	}
 	require.NotZero(t, w.to(7000, false), "a new connection")
@@ -512,9 +512,9 @@ func TestManyReplicasShortenAPauseOnce(t *testing.T) {
 	m := w.c.masters[0]
 	for range 2 {
 		for _, r := range m.replicas {
-			r.eligible = false
+			r.wasEligible = false
 		}
-		m.election.long, m.election.pauseUntil = true, w.now.Mono+time.Hour
+		m.election.pauseAfterFailure, m.election.pauseUntil = true, w.now.Mono+time.Hour
 		w.c.shortenPause(m)
 	}
 	require.Equal(t, 2, m.election.shortened)
@@ -528,22 +528,22 @@ func TestManyReplicasShortenAPauseOnce(t *testing.T) {
 func TestTheLastEffortIsNotForEverybody(t *testing.T) {
 	w := alone(t, 3)
 	m := w.promote()
-	m.restUntil, m.restFrom = w.now.Mono+time.Second, m.addr
+	m.repointUntil, m.repointFrom = w.now.Mono+time.Second, m.addr
 	left := func() (n int) {
 		for _, r := range m.replicas {
 			if r.promoted {
 				continue
 			}
-			r.left, r.reconf = true, reconfNone
+			r.awaitsRepoint, r.reconf = true, reconfNone
 		}
-		w.c.pointTheRest(m)
+		w.c.repointAllAfterTimeout(m)
 		for _, r := range m.replicas {
 			if r.reconf = reconfNone; r.sentAt == w.now.Mono {
 				n++
 			}
 			r.sentAt = never
 		}
-		w.c.finish()
+		w.c.finishStep()
 		return n
 	}
 	require.Equal(t, 2, left())
@@ -556,8 +556,8 @@ func TestTheLastEffortIsNotForEverybody(t *testing.T) {
 	}
 	for k := range 2 {
 		p := w.c.newPeer(m, replication.Addr{Host: "10.0.0.3", IP: "10.0.0.3", Port: 26379 + k}, peerID(k))
-		p.heardAt = w.now.Mono
-		p.said.epoch, p.said.addr = m.configEpoch, replication.Addr{Host: "10.0.0.7", IP: "10.0.0.7", Port: 6379}
+		p.helloReceivedAt = w.now.Mono
+		p.announcedConfig.epoch, p.announcedConfig.addr = m.configEpoch, replication.Addr{Host: "10.0.0.7", IP: "10.0.0.7", Port: 6379}
 	}
 	require.Zero(t, left())
 }

@@ -25,7 +25,7 @@ type sentPromotion struct {
 // restartedSincePromotion reports whether another process has replaced the one that was selected.
 // It may report the master role without having the data.
 func (r *replica) restartedSincePromotion() bool {
-	return !r.isNode() && r.runID != r.promotionSent.runID
+	return !r.isClusterNode() && r.runID != r.promotionSent.runID
 }
 
 // graceEnd is when the latest promotion starts to count as late.
@@ -33,7 +33,7 @@ func (f *failover) graceEnd() time.Duration { return f.sentAt + promotion.Grace 
 
 // awaitsClusterElection reports whether the selected node has been ordered to request its cluster's votes.
 func (f *failover) awaitsClusterElection() bool {
-	return f.promoted.isNode() && f.sentOne && !f.tookOver
+	return f.promoted.isClusterNode() && f.promotionWasSent && !f.isTakeover
 }
 
 // promotionLimit is when the leader stops waiting for a replica that is blocked. A takeover gets no
@@ -43,8 +43,8 @@ func (m *master) promotionLimit() time.Duration {
 	limit := f.electedAt + m.failoverTimeout + 1
 	switch {
 	case f.awaitsClusterElection():
-		return max(limit, f.sentAt+handoverTry+1)
-	case f.promoted.isNode():
+		return max(limit, f.sentAt+clusterElectionTimeout+1)
+	case f.promoted.isClusterNode():
 		return f.graceEnd()
 	}
 	return limit
@@ -52,7 +52,7 @@ func (m *master) promotionLimit() time.Duration {
 
 // promotionDue is when watchPromotion has work to do without an input.
 func (c *Core) promotionDue(m *master) time.Duration {
-	return c.nextOf(m.failover.graceEnd(), m.promotionLimit(), c.leadershipEnd(m))
+	return c.earliestFuture(m.failover.graceEnd(), m.promotionLimit(), c.leadershipEnd(m))
 }
 
 // watchPromotion waits for the selected replica, repeats its promotion or abandons it.
@@ -62,19 +62,19 @@ func (c *Core) watchPromotion(m *master) {
 	f := &m.failover
 	r := f.promoted
 	if f.kind.coordinates() {
-		c.watchHandover(m)
+		c.stepSwitchover(m)
 		return
 	}
 	action, reason := promotion.Decide(c.pendingPromotion(m))
 	switch {
 	case action == promotion.Abandon:
-		c.tryNext(m, reason)
+		c.abandonPromotion(m, reason)
 	case action == promotion.Retry:
 		// The replica's data may have changed meanwhile, so the whole selection is repeated.
 		c.logLine(event.LevelWarning, fmt.Sprintf("Repeating the selection for %s: %s", r.describe(c), reason))
 		f.retries++
 		c.selectAgain(m)
-	case f.again:
+	case f.mustResendAlone:
 		c.promoteAlone(m)
 	case c.isLate(r) && !c.confirmLeadOrAbort(m):
 		r.unconfirmedPromotion = true
@@ -89,16 +89,16 @@ func (c *Core) pendingPromotion(m *master) promotion.Pending {
 		Elapsed: c.now.Mono - f.sentAt, TimedOut: c.now.Mono >= m.promotionLimit(), Retries: f.retries,
 		Down: r.sdown, Stopped: !r.connected() && r.link.refusedAt > f.sentAt,
 	}
-	if r.isNode() {
+	if r.isClusterNode() {
 		// A node responds during its election, and reports the master role before it reports its slots.
-		electionEnd := max(f.sentAt, r.promotionSent.repliedAt, r.roleSince) + handoverTry
+		electionEnd := max(f.sentAt, r.promotionSent.repliedAt, r.roleSince) + clusterElectionTimeout
 		p.Responding = r.infoError || r.infoSentAt > electionEnd
 		p.LastResort = r.sdown && f.kind.isManual() && c.isLastResort(m)
 		return p
 	}
 	isReplica := r.role != replication.Master
 	reconnected := r.link.cmd.id != r.promotionSent.on && r.reportedOnThisConnection()
-	p.Lost = r.restartedSincePromotion() || (reconnected && isReplica && !f.again)
+	p.Lost = r.restartedSincePromotion() || (reconnected && isReplica && !f.mustResendAlone)
 	p.Responding = r.infoError || (isReplica && r.infoSentAt > f.sentAt)
 	p.LastResort = r.sdown && c.isLastResort(m)
 	return p
@@ -123,7 +123,7 @@ func (c *Core) isLastResort(m *master) bool {
 // isLate reports whether r's promotion has taken so long that another leader may have finished a
 // failover since. From then on, the leader needs fresh votes to keep waiting and to announce it.
 func (c *Core) isLate(r *replica) bool {
-	return !r.isNode() && c.now.Mono-r.promotionSent.at > promotion.Grace
+	return !r.isClusterNode() && c.now.Mono-r.promotionSent.at > promotion.Grace
 }
 
 // mayConfirm reports whether the master role of r completes this attempt's promotion. It does not if r has restarted,
@@ -132,7 +132,7 @@ func (c *Core) mayConfirm(m *master, r *replica) bool {
 	if r.restartedSincePromotion() {
 		return false
 	}
-	return !c.isLate(r) || c.mayPromote(m) == leads
+	return !c.isLate(r) || c.checkLeadership(m) == leadershipHeld
 }
 
 // acceptLatePromotion returns to an abandoned replica that has become a master before its replacement.
@@ -143,7 +143,7 @@ func (c *Core) acceptLatePromotion(m *master, r *replica) {
 	switch {
 	case f.state != stateWaitPromotion, !r.tried, r.promotionSent.at < f.electedAt:
 		return
-	case r.role != replication.Master, r.sdown, r.isNode():
+	case r.role != replication.Master, r.sdown, r.isClusterNode():
 		return
 	case m.synchronous():
 		return // SY-6 verifies only the latest selection
@@ -156,14 +156,14 @@ func (c *Core) acceptLatePromotion(m *master, r *replica) {
 	f.promoted, f.sentAt = r, r.promotionSent.at
 }
 
-// tryNext abandons the selected replica and selects another one in the same epoch.
+// abandonPromotion abandons the selected replica and selects another one in the same epoch.
 //
 // Rule: E-53, B-712.
-func (c *Core) tryNext(m *master, why string) {
+func (c *Core) abandonPromotion(m *master, why string) {
 	r := m.failover.promoted
 	invariant.That(r != nil && r.promoted, "E-53", "abandoning a replica of %s that was not selected", m.name)
 	c.logLine(event.LevelWarning, fmt.Sprintf("Promotion of %s aborted: %s", r.describe(c), why))
-	r.tried = m.failover.sentOne
+	r.tried = m.failover.promotionWasSent
 	c.selectAgain(m)
 }
 
@@ -173,7 +173,7 @@ func (c *Core) deselect(m *master) {
 	r := f.promoted
 	c.withdrawOrder(r)
 	// It may still become a master, long after this (E-54).
-	r.unconfirmedPromotion = r.unconfirmedPromotion || f.sentOne
+	r.unconfirmedPromotion = r.unconfirmedPromotion || f.promotionWasSent
 	r.promoted, f.promoted = false, nil
 	c.touch(&r.instance)
 }
@@ -183,7 +183,7 @@ func (c *Core) selectAgain(m *master) {
 	c.deselect(m)
 	if c.decision(m).replica() == nil || c.now.Mono > m.failover.electedAt+m.failoverTimeout {
 		c.event(event.FailoverAbortSlaveTimeout, &m.instance, "")
-		c.attemptFailed(m, m.timing(c).AttemptPause())
+		c.endFailedAttempt(m, m.timing(c).AttemptPause())
 		return
 	}
 	c.restartSelection(m)
@@ -194,13 +194,13 @@ func (c *Core) selectAgain(m *master) {
 //
 // Rule: E-49.
 func (c *Core) restartSelection(m *master) {
-	c.enter(m, stateSelectSlave)
-	if m.sdown && m.mayBeSpared() {
+	c.enterFailoverState(m, stateSelectSlave)
+	if m.sdown && m.abortsOnRecovery() {
 		c.retryMaster(m)
 	}
 	for _, o := range m.replicas {
 		// The first selection did not wait for every replica (E-50).
-		if !c.fresh(m, o) {
+		if !c.hasFreshInfo(m, o) {
 			o.infoPoll.request()
 			c.touch(&o.instance)
 		}
@@ -225,7 +225,7 @@ func (c *Core) lockExtension(m *master) time.Duration {
 		case r.sdown:
 			extension = max(extension, r.sdownSince-votedAt) // the leader selects again from then
 		case r.link.refusals > 0:
-		case r.link.silence(c) > selectAny+r.link.rtt, !r.reportedOnThisConnection():
+		case r.link.silence(c) > replyWait+r.link.rtt, !r.reportedOnThisConnection():
 			return m.failoverTimeout // the promotion blocks it, and then closes its connections
 		case r.startedUnchecked(): // its role comes from its configuration file, not from a promotion
 		case r.role == replication.Master:

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	findEvery   = 10 * time.Second // how often a master's findings are checked for the log
-	reasonsTold = 8                // the most per-instance reasons that one message lists
+	findingsPeriod   = 10 * time.Second // how often a master's findings are checked for the log
+	maxListedReasons = 8                // the most per-instance reasons that one message lists
 )
 
 // findingSchedule is the state of a master's periodic check for findings.
@@ -25,7 +25,7 @@ type findingSchedule struct {
 	log  diagnose.Log
 }
 
-// stepResendsAndFindings tracks the impairment of synchronous mode in every step. Every findEvery, it also resends
+// stepResendsAndFindings tracks the impairment of synchronous mode in every step. Every findingsPeriod, it also resends
 // unacknowledged commands and this host's status to the peers, and logs the changes in m's findings.
 //
 // Rule: G-7.
@@ -34,7 +34,7 @@ func (c *Core) stepResendsAndFindings(m *master) {
 	if c.now.Mono < m.findings.next {
 		return
 	}
-	m.findings.next = c.now.Mono + findEvery
+	m.findings.next = c.now.Mono + findingsPeriod
 	c.retryDeliveries(m)
 	for _, p := range m.peers {
 		c.shareHostStatus(p)
@@ -57,7 +57,7 @@ func (c *Core) logFindings(m *master) {
 func (c *Core) processFindings() diagnose.List {
 	found := c.ownFindings()
 	for _, rc := range c.clusters {
-		c.findUnknown(rc, &found)
+		c.findUnknownCluster(rc, &found)
 	}
 	return found
 }
@@ -72,7 +72,7 @@ func (c *Core) publicFinding(f diagnose.Finding) status.Finding {
 	return public
 }
 
-func (c *Core) problems(found diagnose.List) status.Problems {
+func (c *Core) publicProblems(found diagnose.List) status.Problems {
 	public := make([]status.Finding, len(found))
 	for k, f := range found {
 		public[k] = c.publicFinding(f)
@@ -80,27 +80,27 @@ func (c *Core) problems(found diagnose.List) status.Problems {
 	return status.ProblemsOf(public)
 }
 
-// originals counts the voting peers that are not known to run gosentinel. They are treated as Redis Sentinel, which
+// upstreamVoters counts the voting peers that are not known to run gosentinel. They are treated as Redis Sentinel, which
 // lacks gosentinel's safeguards.
-func (m *master) originals() (n int) {
+func (m *master) upstreamVoters() (n int) {
 	for _, p := range m.peers {
-		if p.counts() && !p.link.isGosentinel {
+		if p.countsAsVoter() && !p.link.isGosentinel {
 			n++
 		}
 	}
 	return n
 }
 
-// someEligible reports whether any replica of m could be promoted now.
-func (c *Core) someEligible(m *master) bool {
+// hasEligibleReplica reports whether any replica of m could be promoted now.
+func (c *Core) hasEligibleReplica(m *master) bool {
 	return c.decision(m).chosen() != nil
 }
 
-// rejections lists why replicas cannot be promoted, for at most reasonsTold of them.
-func (c *Core) rejections(m *master) string {
+// rejectionSummary lists why replicas cannot be promoted, for at most maxListedReasons of them.
+func (c *Core) rejectionSummary(m *master) string {
 	var reasons []string
 	for k, report := range c.decision(m).replicas() {
-		if report.Rejection != "" && len(reasons) < reasonsTold {
+		if report.Rejection != "" && len(reasons) < maxListedReasons {
 			reasons = append(reasons, m.replicas[k].name+": "+report.Rejection)
 		}
 	}
@@ -116,7 +116,7 @@ func (c *Core) rejections(m *master) string {
 func (c *Core) showFindings(in Request) {
 	masters := c.masters
 	if len(in.Args) > 3 {
-		c.refuse(in.ID, command.ArityText(in.Command))
+		c.replyError(in.ID, command.ArityText(in.Command))
 		return
 	}
 	if len(in.Args) > 2 {

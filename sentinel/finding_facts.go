@@ -20,10 +20,10 @@ import (
 // Rule: G-9.
 func (c *Core) findings(m *master) diagnose.List {
 	s := diagnose.Snapshot{
-		Now: c.now.Mono, WallMS: c.now.Wall, Group: c.advised(m), LeadsFamily: m.leadsFamily(),
+		Now: c.now.Mono, WallMS: c.now.Wall, Group: c.adviceGroup(m), LeadsFamily: m.ownsMaintenanceState(),
 		Master: c.masterFacts(m), Replicas: make([]diagnose.Replica, len(m.replicas)), Peers: make([]diagnose.Peer, len(m.peers)),
 		Sentinels: diagnose.Sentinels{
-			Voters: m.voters(), Known: m.knownVoters(), Usable: c.usable(m), Upstream: m.originals(),
+			Voters: m.voters(), Known: m.knownVoters(), Usable: c.usableSentinels(m), Upstream: m.upstreamVoters(),
 			IsDiscovering: c.discovering(m), HelloPeriod: c.params.PublishPeriod,
 		},
 		Settings:   c.settingFacts(m),
@@ -37,7 +37,7 @@ func (c *Core) findings(m *master) diagnose.List {
 		s.Peers[k] = c.peerFacts(p)
 	}
 	s.NewestRevision, s.HasAllRevisions = c.newestRevision(m)
-	c.findSync(m, &s.SyncFindings)
+	c.addSyncFindings(m, &s.SyncFindings)
 	if hold := c.heldBy(m); m.odown {
 		s.Master.HeldBy = refusal.Text(hold)
 	}
@@ -46,8 +46,8 @@ func (c *Core) findings(m *master) diagnose.List {
 			s.Master.Successor = r.name
 		}
 	}
-	if s.NeedsCandidate() && !c.someEligible(m) {
-		s.Master.LacksCandidate, s.Master.Rejections = true, c.rejections(m)
+	if s.NeedsCandidate() && !c.hasEligibleReplica(m) {
+		s.Master.LacksCandidate, s.Master.Rejections = true, c.rejectionSummary(m)
 	}
 	if m.shard != nil {
 		c.findShard(m, &s.ShardFindings)
@@ -88,20 +88,20 @@ func (c *Core) serverFacts(i *instance) diagnose.Server {
 
 func (c *Core) masterFacts(m *master) diagnose.Master {
 	f := diagnose.Master{
-		Server: c.serverFacts(&m.instance), Current: c.subject(m.currentInstance()), Memory: m.currentInstance().resources(),
-		IsODown: m.odown, HasMasterRole: m.role == replication.Master, IsClusterNode: m.isNode(), WasImporting: m.copies.wasImporting,
+		Server: c.serverFacts(&m.instance), Current: c.subject(m.announcedInstance()), Memory: m.announcedInstance().resources(),
+		IsODown: m.odown, HasMasterRole: m.role == replication.Master, IsClusterNode: m.isClusterNode(), WasImporting: m.copies.wasImporting,
 		HasMinReplicas: m.info.MinReplicas, ReplicasForWrites: m.replicasForWrites(),
 		HasNoGoodReplica: m.rejectsWrites(), HasRejectedWrites: m.hasRejectedWrites(), HasPausedWrites: c.hasPausedWrites(m),
 		Loss: c.lossFinding(m),
 	}
-	if m.handing > replication.NoFailover {
-		f.FailoverCommandFor = c.now.Mono - m.handingSince
+	if m.serverFailover > replication.NoFailover {
+		f.FailoverCommandFor = c.now.Mono - m.serverFailoverSince
 	}
 	if m.loading() {
 		f.Loading = refusal.Text(m.impairment())
 	}
 	if c.inMaintenance(m) && m.restartedUnassigned() && c.isHeldByMaintenance(m) {
-		f.IsUnassigned, f.Obstacle = true, c.comebackObstacle(m, c.automaticDecision(m))
+		f.IsUnassigned, f.Obstacle = true, c.rejoinObstacle(m, c.automaticDecision(m))
 	}
 	f.Preferred, f.PreferredBy = c.preferredServer(m)
 	return f
@@ -111,9 +111,9 @@ func (c *Core) replicaFacts(r *replica) diagnose.Replica {
 	f := diagnose.Replica{
 		Server: c.serverFacts(&r.instance), DownFor: c.now.Mono - r.sdownSince,
 		HasBrokenLink: c.hasBrokenLink(r), HasOtherDataSet: r.holdsOtherDataSet(), Resyncs: &r.resyncs,
-		IsClaimed: c.leavesAlone(r) && c.now.Mono < r.identity.claimedUntil, Claims: len(r.identity.claims),
+		IsClaimed: c.mustNotReconfigure(r) && c.now.Mono < r.identity.claimedUntil, Claims: len(r.identity.claims),
 		IsReused: r.identity.isReused, MayBeFormerMaster: r.mayBeFormerMaster() && r.reportedOnThisConnection(),
-		IsPromotable: c.general.ExternalPort != 0 && c.mayJoin(&r.instance),
+		IsPromotable: c.globalConf.ExternalPort != 0 && c.mayJoin(&r.instance),
 	}
 	f.IsUnassigned = c.inMaintenance(r.of) && f.HasBrokenLink && r.restartedUnassigned() && !r.of.hasDataOf(r)
 	return f
@@ -123,13 +123,13 @@ func (c *Core) replicaFacts(r *replica) diagnose.Replica {
 // awaited.
 func (c *Core) peerFacts(p *peer) diagnose.Peer {
 	f := diagnose.Peer{
-		Instance: c.instanceFacts(&p.instance), IsVoter: p.counts(),
-		SilentFor: c.now.Mono - p.heardAt, UnsignedFor: c.now.Mono - p.signedAt,
+		Instance: c.instanceFacts(&p.instance), IsVoter: p.countsAsVoter(),
+		SilentFor: c.now.Mono - p.helloReceivedAt, UnsignedFor: c.now.Mono - p.signedAt,
 		IsUpstream: p.proven() && p.link.kindOn != 0 && !p.link.isGosentinel, DeniesPeerList: p.roster.isDenied,
 	}
 	for _, d := range p.deliveries() {
 		state, reason := c.ackStatus(p, d)
-		if c.outstanding(p.of, d) && d.IsMissing(state) && state != forwarding.Awaited {
+		if c.deliveryMatters(p.of, d) && d.IsMissing(state) && state != forwarding.Awaited {
 			f.Unacknowledged = append(f.Unacknowledged, diagnose.Delivery{Command: d.Text(), Reason: c.peerReason(p, reason)})
 		}
 	}
@@ -140,11 +140,11 @@ func (c *Core) settingFacts(m *master) diagnose.Settings {
 	o := &m.options
 	f := diagnose.Settings{
 		Quorum: o.Quorum, ExpectedSentinels: o.ExpectedSentinels, ExpectedReplicas: o.ExpectedReplicas,
-		WantsSync: m.wantsSync(), WatchesSignatures: c.general.HelloAuth == conf.AuthWatch,
+		WantsSync: m.wantsSync(), WatchesSignatures: c.globalConf.HelloAuth == conf.AuthWatch,
 		DownAfter: m.downAfter, UnreachableAfter: m.unreachableAfter, LacksTCPAcks: c.lacksAcks,
-		ExternalPort: c.general.ExternalPort, ExternalAddresses: c.general.ExternalAddresses,
+		ExternalPort: c.globalConf.ExternalPort, ExternalAddresses: c.globalConf.ExternalAddresses,
 	}
-	if m.originals() > 0 {
+	if m.upstreamVoters() > 0 {
 		f.Guards = o.Guards()
 	}
 	return f
@@ -168,7 +168,7 @@ func (c *Core) hostFacts(m *master) (all []diagnose.Host) {
 	c.eachHost(m, func(i *instance, host string, s hostStatus) {
 		h := diagnose.Host{Name: host, SaveError: s.NotSaved, Certificate: s.Certificate}
 		for _, p := range s.Proxies {
-			if c.failsFor(m, p) {
+			if c.isProxyFailureOf(m, p) {
 				h.FailingProxies = append(h.FailingProxies, diagnose.FailingProxy{ID: p.ID, Port: p.Port, Cause: p.Cause, Step: p.Step, IsLocal: p.IsLocal})
 			}
 		}
@@ -191,7 +191,7 @@ func (c *Core) hasBrokenLink(r *replica) bool {
 		return false
 	}
 	m := r.of
-	return !m.sdown && !m.loading() && m.failover.state == stateNone && c.unreachable(m) == nil
+	return !m.sdown && !m.loading() && m.failover.state == stateNone && c.unreachableReason(m) == nil
 }
 
 // lostSpare returns a replica whose absence leaves a synchronous group without a spare member, or nil. Without a
@@ -231,9 +231,9 @@ func (r *replica) holdsOtherDataSet() bool {
 //
 // Rule: O-142.
 
-// advised describes the deployment of m, so that a finding can recommend the commands that fit it.
-func (c *Core) advised(m *master) advice.Group {
-	g := advice.Group{Name: m.familyName(), IsCluster: m.shard != nil, Deployment: advice.SelfManaged}
+// adviceGroup describes the deployment of m, so that a finding can recommend the commands that fit it.
+func (c *Core) adviceGroup(m *master) advice.Group {
+	g := advice.Group{Name: m.clusterOrMasterName(), IsCluster: m.shard != nil, Deployment: advice.SelfManaged}
 	if m.hasSupervisedServer() {
 		g.Deployment = c.supervisedDeployment(m)
 	}
@@ -248,14 +248,14 @@ func (c *Core) renewalGroup() advice.Group {
 		return advice.Group{Deployment: advice.SelfManaged}
 	}
 	m := c.masters[0]
-	return advice.Group{Name: m.familyName(), Deployment: c.supervisedDeployment(m)}
+	return advice.Group{Name: m.clusterOrMasterName(), Deployment: c.supervisedDeployment(m)}
 }
 
 // supervisedDeployment returns how a supervised group was deployed. A set-up such as the Compose file uses the
 // supervisor without the files that init generates, so advice about those files would not apply to it.
 func (c *Core) supervisedDeployment(m *master) advice.Deployment {
 	deployment := advice.SupervisedAt(m.addr.Shown(c.announceHostnames))
-	hasFilesOfInit := c.general.StateFile != "" && c.signsHellos()
+	hasFilesOfInit := c.globalConf.StateFile != "" && c.signsHellos()
 	if deployment == advice.Init && !hasFilesOfInit {
 		return advice.SelfManaged
 	}
@@ -266,13 +266,13 @@ func (c *Core) supervisedDeployment(m *master) advice.Deployment {
 // other nodes know, or else the first master.
 func (rc *redisCluster) respondingNode() *instance {
 	for _, m := range rc.shards {
-		at := m.currentInstance()
+		at := m.announcedInstance()
 		node := rc.nodeAt(at.addr)
 		if !at.sdown && node != nil && !node.Missing {
 			return at
 		}
 	}
-	return rc.shards[0].currentInstance()
+	return rc.shards[0].announcedInstance()
 }
 
 // Access is the input that says whether clients must authenticate to this Sentinel. That depends on the ACL users,
@@ -288,5 +288,5 @@ func (c *Core) acceptsAnonymous() bool {
 	if c.accessKnown {
 		return !c.access.LoginRequired
 	}
-	return c.general.DefaultPassword() == ""
+	return c.globalConf.DefaultPassword() == ""
 }

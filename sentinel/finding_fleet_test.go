@@ -50,7 +50,7 @@ func TestRefusedProxiesAreAnOutageOnlyWithoutOthers(t *testing.T) {
 	for name, fail := range map[string]func(fleetRig, string){"by the master": fleetRig.refuse, "by the Sentinel": fleetRig.reject} {
 		t.Run(name, func(t *testing.T) {
 			r := newFleet(t)
-			hasOutage := func() bool { return r.c.service(r.m, true).AllProxiesFail }
+			hasOutage := func() bool { return r.c.serviceFacts(r.m, true).AllProxiesFail }
 			embedded := func(millis string) { r.sendLease("gosentinel-proxy,id:e,embedded:yes", "embedded", millis, "mm") }
 			embedded("0")
 			fail(r, "10.5.0.1")
@@ -92,7 +92,7 @@ func TestRejectedLoginsStopNothing(t *testing.T) {
 	require.Empty(t, causesOf(r.c, r.m, diagnose.CodeProxyRefused))
 	r.reject("10.5.0.1")
 	require.NotEmpty(t, causesOf(r.c, r.m, diagnose.CodeProxyRefused))
-	require.False(t, r.c.service(r.m, true).AllProxiesFail, "no proxy has ever used this group")
+	require.False(t, r.c.serviceFacts(r.m, true).AllProxiesFail, "no proxy has ever used this group")
 }
 
 // Rule: O-151.
@@ -110,9 +110,9 @@ func TestOnlyALastingPauseIsAFinding(t *testing.T) {
 			if m.link.pause.probedOn != 0 {
 				w.c.pauseProbeReply(m.link)
 			}
-			m.link.pub.heardAt = w.now.Mono
+			m.link.pub.lastMessageAt = w.now.Mono
 			for _, p := range append([]pending{}, m.link.cmd.pending.all()...) {
-				if isPaused && p.is.blockedByPause() {
+				if isPaused && p.kind.blockedByPause() {
 					break
 				}
 				w.put(Answer{Tag: p.tag, Value: resp.Value{Kind: resp.Simple, Str: "PONG"}})

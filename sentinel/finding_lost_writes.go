@@ -117,7 +117,7 @@ func (c *Core) newTakeover(m *master) lostwrites.Takeover {
 		first = m.copies.first // clients may have written since it restarted
 	}
 	hellos := lostwrites.Hellos{Period: c.params.PublishPeriod, Sentinels: m.voters(), Reaching: m.voters()}
-	for _, command := range c.helloCommands("PUBLISH", c.helloPayload(m, m.link.cmd.local), hello.Clock{}) {
+	for _, command := range c.helloCommands("PUBLISH", c.helloPayload(m, m.link.cmd.localIP), hello.Clock{}) {
 		hellos.Bytes += int64(len(resp.AppendCommand(nil, command...)))
 	}
 	hellos.Bytes += hellos.Bytes / 4 // a peer's address may be longer, and the master adds its own pings
@@ -181,9 +181,9 @@ const lossWord = "LOSS"
 // master, may have the evidence.
 func (c *Core) shareLostWrites(p *peer) {
 	record := p.of.lostWrites.record
-	canReceive := p.connected() && p.link.isGosentinel && !p.mute() && !p.link.full()
+	canReceive := p.connected() && p.link.isGosentinel && !p.isDisplaced() && !p.link.isFull()
 	if record.IsCurrent(c.now.Wall) && canReceive {
-		c.sendNow(&p.link.cmd, pending{is: sendPlain, inst: &p.instance}, []string{"SENTINEL", "ACK", p.of.name, lossWord, record.String()})
+		c.sendNow(&p.link.cmd, pending{kind: sendPlain, inst: &p.instance}, []string{"SENTINEL", "ACK", p.of.name, lossWord, record.String()})
 	}
 }
 
@@ -191,7 +191,7 @@ func (c *Core) shareLostWrites(p *peer) {
 func (c *Core) receiveLostWrites(id ReqID, m *master, word string) {
 	record, isValid := lostwrites.ParseRecord(word)
 	if !isValid {
-		c.refuse(id, "ERR Invalid record of lost writes")
+		c.replyError(id, "ERR Invalid record of lost writes")
 		return
 	}
 	// Records that are less than a hello period apart describe the same promotion, so each Sentinel keeps its own.

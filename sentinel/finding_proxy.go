@@ -39,8 +39,8 @@ func (c *Core) noteProxyService(in ProxyService) {
 	c.shareChangedStatus()
 }
 
-// failsFor reports whether p is failing in a way that should be a finding of m.
-func (c *Core) failsFor(m *master, p ProxyService) bool {
+// isProxyFailureOf reports whether p is failing in a way that should be a finding of m.
+func (c *Core) isProxyFailureOf(m *master, p ProxyService) bool {
 	if !isFailing(p) {
 		return false
 	}
@@ -54,7 +54,7 @@ func (c *Core) failsFor(m *master, p ProxyService) bool {
 	if slices.ContainsFunc(m.family(), hasServer) {
 		return hasServer(m)
 	}
-	return m.leadsFamily()
+	return m.ownsMaintenanceState()
 }
 
 // hasJustSwitched reports whether a proxy's evidence may be about m's former master. A brief SDOWN
@@ -65,8 +65,8 @@ func (c *Core) hasJustSwitched(m *master) bool {
 
 // cannotServe reports whether this Sentinel already knows a reason why a proxy cannot serve m's clients.
 func (c *Core) cannotServe(m *master) bool {
-	lacksMajority := m.usesLeases() && c.usable(m) < quorum.Majority(m.voters())
-	isRefusing := m.shard != nil && m.shard.of.member(m.currentInstance().addr).refusingSince != never
+	lacksMajority := m.usesLeases() && c.usableSentinels(m) < quorum.Majority(m.voters())
+	isRefusing := m.shard != nil && m.shard.of.member(m.announcedInstance().addr).refusingSince != never
 	return m.sdown || lacksMajority || isRefusing || c.hasPausedWrites(m) || m.impairment() != nil || c.isSyncImpaired(m)
 }
 
@@ -92,7 +92,7 @@ func (c *Core) proxyDetails(m *master) (all []status.ProxyDetail) {
 func (c *Core) allProxiesFail(m *master) bool {
 	failing, isAnyServing := 0, false
 	c.eachHost(m, func(_ *instance, _ string, status hostStatus) {
-		if slices.ContainsFunc(status.Proxies, func(p ProxyService) bool { return !c.failsFor(m, p) || p.IsPartial }) {
+		if slices.ContainsFunc(status.Proxies, func(p ProxyService) bool { return !c.isProxyFailureOf(m, p) || p.IsPartial }) {
 			isAnyServing = true
 		} else if status.Proxies != nil {
 			failing++

@@ -40,7 +40,7 @@ func TestFindings(t *testing.T) {
 		{"two-sentinels", func() { m.peers = m.peers[:1] }},
 		{"one-sentinel", func() { m.peers = nil }},
 		{"no-majority", func() { m.peers[0].sdown, m.peers[1].sdown = true, true }},
-		{"stale-peer", func() { peer.sdown, peer.heardAt = true, r.c.now.Mono-diagnose.StaleAfter }},
+		{"stale-peer", func() { peer.sdown, peer.helloReceivedAt = true, r.c.now.Mono-diagnose.StaleAfter }},
 		{"stale-replica", func() { replica.sdown, replica.sdownSince = true, r.c.now.Mono-diagnose.StaleAfter }},
 		{"originals", func() { m.options.MaxLag = 1 }},
 		{"handover", func() {
@@ -98,14 +98,14 @@ func TestFindingsCommand(t *testing.T) {
 func TestDeploymentNeedsEvidence(t *testing.T) {
 	c := newRig(t, watched("mm", "10.0.0.1", 6379, 2)).c
 	m := c.byName["mm"]
-	c.general.StateFile, c.general.HelloAuth = "state.conf", conf.AuthRequire
-	require.Equal(t, advice.SelfManaged, c.advised(m).Deployment, "no supervisor has registered")
+	c.globalConf.StateFile, c.globalConf.HelloAuth = "state.conf", conf.AuthRequire
+	require.Equal(t, advice.SelfManaged, c.adviceGroup(m).Deployment, "no supervisor has registered")
 	m.process.supervised = true
-	require.Equal(t, advice.Init, c.advised(m).Deployment)
-	c.general.HelloAuth = conf.AuthOff
-	require.Equal(t, advice.SelfManaged, c.advised(m).Deployment, "as with the Compose file")
+	require.Equal(t, advice.Init, c.adviceGroup(m).Deployment)
+	c.globalConf.HelloAuth = conf.AuthOff
+	require.Equal(t, advice.SelfManaged, c.adviceGroup(m).Deployment, "as with the Compose file")
 	m.addr.Host, c.announceHostnames = "cache-server-0.shop.svc.cluster.local", true
-	require.Equal(t, advice.Chart, c.advised(m).Deployment)
+	require.Equal(t, advice.Chart, c.adviceGroup(m).Deployment)
 }
 
 // Rule: O-143.
@@ -124,7 +124,7 @@ func TestCertificateIsAProblemShortlyBeforeItExpires(t *testing.T) {
 		{700 * day, -time.Minute, "certificate expired on"},
 	} {
 		r.step(Certificate{NotBefore: r.c.now.Wall - ms(tc.age), NotAfter: r.c.now.Wall + ms(tc.left)})
-		problems := r.c.problems(r.c.processFindings())
+		problems := r.c.publicProblems(r.c.processFindings())
 		require.Equal(t, tc.want != "", problems.Has("tls-expiry"), tc)
 		for _, f := range problems {
 			require.Contains(t, f.Text, tc.want)
@@ -137,8 +137,8 @@ func TestCertificateIsAProblemShortlyBeforeItExpires(t *testing.T) {
 func TestPromotableReplicaNeedsAnExternalAddress(t *testing.T) {
 	r := newRig(t, around(watched("mm", "10.0.0.1", 6379, 2), 2, 2))
 	m := r.c.byName["mm"]
-	r.c.general.ExternalPort = 26380
-	r.c.general.ExternalAddresses = map[string]string{"10.0.0.1": "db.example.com"}
+	r.c.globalConf.ExternalPort = 26380
+	r.c.globalConf.ExternalAddresses = map[string]string{"10.0.0.1": "db.example.com"}
 	for k, replica := range m.replicas {
 		replica.infoAt, replica.info.Priority = r.c.now.Mono, 100*k
 	}

@@ -59,7 +59,7 @@ func TestFloodOfRisingEpochs(t *testing.T) {
 
 	r.flood(5, func(i int) string { return helloOf(0, uint64(4000+i), "10.0.0.1,6379", 0) })
 	require.Less(t, r.c.epoch, quorum.Epoch(4004))
-	r.c.start(m, byHand)
+	r.c.startAttempt(m, kindManual)
 	require.Equal(t, quorum.Epoch(4005), m.failover.epoch, "an attempt waits for no second")
 }
 
@@ -120,7 +120,7 @@ func TestNoiseDropsNoScriptOfAFailover(t *testing.T) {
 	m := r.c.byName["mm"]
 	noise := func(n int) {
 		for i := range n {
-			r.c.sayEpoch(event.NewEpoch, quorum.Epoch(i), m)
+			r.c.publishEpoch(event.NewEpoch, quorum.Epoch(i), m)
 		}
 		r.step(Tick{})
 	}
@@ -130,7 +130,7 @@ func TestNoiseDropsNoScriptOfAFailover(t *testing.T) {
 	r.c.event(event.TryFailover, &m.instance, "")
 	r.c.event(event.PromotedSlave, &m.instance, "")
 	r.c.runReconfigScript(m, "leader", endpointText{"10.0.0.1", 6379}, endpointText{"10.0.0.2", 7000})
-	r.c.recordAndSaySwitch(m, endpointText{"10.0.0.1", 6379}, endpointText{"10.0.0.2", 7000})
+	r.c.recordAndPublishSwitch(m, endpointText{"10.0.0.1", 6379}, endpointText{"10.0.0.2", 7000})
 	noise(10 * scripts.MaxQueued)
 	waiting := func() (words []string) {
 		for _, j := range r.c.scripts.Jobs() {
@@ -150,7 +150,7 @@ func TestNoiseDropsNoScriptOfAFailover(t *testing.T) {
 	last := r.c.scripts.Jobs()[scripts.MaxQueued-1]
 	require.Equal(t, "+try-failover", last.Argv[1], "there is no room for noise")
 	for range 2 * scripts.MaxQueued {
-		r.c.recordAndSaySwitch(m, endpointText{"10.0.0.1", 6379}, endpointText{"10.0.0.2", 7000})
+		r.c.recordAndPublishSwitch(m, endpointText{"10.0.0.1", 6379}, endpointText{"10.0.0.2", 7000})
 	}
 	require.Len(t, r.c.scripts.Jobs(), scripts.MaxQueued)
 	for _, j := range r.c.scripts.Jobs()[scripts.MaxRunning:] {
@@ -162,7 +162,7 @@ func TestNoiseDropsNoScriptOfAFailover(t *testing.T) {
 // of it is read.
 func TestInfoTextIsBounded(t *testing.T) {
 	w := newWires(t, watched("mm", "10.0.0.1", 6379, 2))
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	w.up(6379, false)
 	m := w.c.byName["mm"]
 	whole := "role:master\r\n" + strings.Repeat("x", maxInfoText-15) + "\r\n"
@@ -188,7 +188,7 @@ func TestInfoTextIsBounded(t *testing.T) {
 func TestVoteRepliesAreBounded(t *testing.T) {
 	for _, id := range []string{"", strings.Repeat("v", peermsg.MaxLeaderBytes+1), strings.Repeat("v", 1<<20), "a b", "a\r\n+switch-master x", "a\x1b[2J"} {
 		w := newWires(t, down(around(watched("mm", "10.0.0.1", 6379, 2), 0, 1), time.Second))
-		w.pass(tickEvery)
+		w.pass(tickPeriod)
 		w.up(6379, false)
 		w.up(26379, false)
 		w.pass(900 * time.Millisecond)
@@ -266,7 +266,7 @@ func TestFloodOfForgedNames(t *testing.T) {
 		}
 		r.c.now = r.now
 		r.c.receiveHello([]byte(hello), &m.instance, false)
-		looked += len(resolves(r.c.finish()))
+		looked += len(resolves(r.c.finishStep()))
 	}
 	requireNames(t, r.c)
 	require.Less(t, looked, 100)
@@ -275,7 +275,7 @@ func TestFloodOfForgedNames(t *testing.T) {
 	r.wait(time.Second)
 	es := r.step(Hello{})
 	r.c.receiveHello([]byte(helloOf(0, 0, "real.example,6379", 5)), &m.instance, false)
-	es = append(es, r.c.finish()...)
+	es = append(es, r.c.finishStep()...)
 	require.Equal(t, []string{"real.example"}, resolves(es))
 }
 
@@ -296,7 +296,7 @@ func TestIdleNamesAreForgotten(t *testing.T) {
 	for host, known := range map[string]bool{"db1": true, "db3": true, "n0": true, "n1": false, "n10": false, "n11": true, "more9": true} {
 		require.Equal(t, known, r.c.names.Find(host) != nil, host)
 	}
-	r.c.finish()
+	r.c.finishStep()
 	require.Empty(t, told(r.step(Resolved{Host: "n1", IPs: []string{"10.0.0.9"}})), "no instance waits for it any more")
 }
 
@@ -306,7 +306,7 @@ func TestIdleNamesAreForgotten(t *testing.T) {
 // Rule: B-430, E-6, W-28.
 func TestFloodOfForgedSentinels(t *testing.T) {
 	w := newWires(t, around(watched("mm", "10.0.0.1", 6379, 2), 0, 3))
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	m := w.c.byName["mm"]
 	known := m.peers[:3:3]
 	n := 0
@@ -316,7 +316,7 @@ func TestFloodOfForgedSentinels(t *testing.T) {
 			w.advance(time.Millisecond)
 			w.c.now = w.now
 			w.c.receiveHello(fmt.Appendf(nil, "10.1.%d.%d,26379,%040x,0,mm,10.0.0.1,6379,0", n/250%250, 1+n%250, n), &m.instance, false)
-			for _, e := range w.c.finish() {
+			for _, e := range w.c.finishStep() {
 				if a, ok := e.Action.(Emit); ok && !a.Event.LogOnly {
 					events++
 				}
@@ -338,14 +338,14 @@ func TestFloodOfForgedSentinels(t *testing.T) {
 	w.c.receiveHello([]byte("10.0.0.3,26390,"+peerID(4)+",0,mm,10.0.0.1,6379,0"), &m.instance, false)
 	require.NotNil(t, m.findPeer(peerID(4)))
 	require.Equal(t, known, m.peers[:3])
-	w.c.finish()
+	w.c.finishStep()
 
 	for _, p := range m.peers { // each has identified itself or sends hellos
-		p.vouched = true
+		p.isEstablished = true
 	}
 	require.Zero(t, forge(100))
 	for _, p := range m.peers {
-		p.vouched, p.heardAt = false, w.now.Mono
+		p.isEstablished, p.helloReceivedAt = false, w.now.Mono
 	}
 	require.Zero(t, forge(100))
 }
@@ -357,7 +357,7 @@ func TestFloodOfForgedSentinels(t *testing.T) {
 // Rule: B-430, E-6, W-28.
 func TestFloodOfMoves(t *testing.T) {
 	w := newWires(t, around(watched("mm", "10.0.0.1", 6379, 2), 0, 1))
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	m := w.c.byName["mm"]
 	p := m.peers[0]
 	w.up(26379, false)
@@ -369,7 +369,7 @@ func TestFloodOfMoves(t *testing.T) {
 	say := func(payload string) {
 		w.c.now = w.now
 		w.c.receiveHello([]byte(payload), &m.instance, false)
-		es := w.c.finish()
+		es := w.c.finishStep()
 		w.take(es)
 		for _, line := range told(es) {
 			if strings.Contains(line, "+sentinel-address-switch") {
@@ -417,7 +417,7 @@ func TestOldConfigurationIsAnsweredWhereItWasHeard(t *testing.T) {
 	boot := around(watched("mm", "10.0.0.1", 6379, 2), 1, 2)
 	boot.Masters[0].ConfigEpoch = 5
 	w := newWires(t, boot)
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	w.up(7000, false)
 	w.up(7000, true)
 	published := func(cmds []string) (n int) {
@@ -444,7 +444,7 @@ func TestOldConfigurationIsAnsweredWhereItWasHeard(t *testing.T) {
 			w.reply(7000, "PUBLISH", resp.Int(1))
 		}
 	}
-	require.LessOrEqual(t, answers, answerBurst+5)
+	require.LessOrEqual(t, answers, helloReplyBurst+5)
 	w.pass(time.Second)
 	w.reply(7000, "PUBLISH", resp.Int(1))
 	require.Zero(t, hear(5), "who has what we have is not answered")
@@ -460,7 +460,7 @@ func TestForgedAddressOfTheMasterIsNotAskedFor(t *testing.T) {
 	p := m.peers[0]
 	asked := func() string {
 		r.c.now = r.now
-		at, foreign := r.c.knowsMasterAs(p)
+		at, foreign := r.c.masterAddrForPeer(p)
 		return fmt.Sprint(at.Host, foreign)
 	}
 	r.hear(helloOf(0, 0, "10.0.0.9,6379", 0))

@@ -60,7 +60,7 @@ func (c *Core) notePeerSwitch(p *peer, next configuration) {
 	if justSwitched && p.link.isGosentinel {
 		return
 	}
-	r := p.of.findReplica(p.said.addr)
+	r := p.of.findReplica(p.announcedConfig.addr)
 	if r != nil && !next.addr.Same(r.addr) {
 		c.expectStaleClients(r)
 	}
@@ -79,9 +79,9 @@ func (i *instance) clientsDisconnected(at time.Duration) {
 // run another Sentinel's CLIENT KILL or stopped. The end of an unresponsive connection proves nothing.
 func (c *Core) noteConnectionClosed(cn *conn) {
 	l := cn.link
-	responding := cn.answered && c.now.Mono-l.lastReply <= 2*c.params.PingPeriod
+	responding := cn.hasReplied && c.now.Mono-l.lastReply <= 2*c.params.PingPeriod
 	if cn.pubsub {
-		responding = cn.heardAt > cn.upAt && c.now.Mono-cn.heardAt <= c.params.PublishPeriod
+		responding = cn.lastMessageAt > cn.upAt && c.now.Mono-cn.lastMessageAt <= c.params.PublishPeriod
 	}
 	if cn.state == connUp && responding {
 		l.users[0].clientsDisconnected(c.now.Mono)
@@ -100,7 +100,7 @@ func (c *Core) considerStaleClients(m *master, r *replica) {
 	}
 	cn := &r.link.cmd
 	executed := r.stale.sentOn == cn.id && r.infoSentAt > r.clientsKilledAt
-	if executed || r.isNode() {
+	if executed || r.isClusterNode() {
 		r.stale = staleClients{}
 	}
 	if !r.stale.pending || r.stale.sentOn == cn.id || !c.mayDisconnectClients(m, r) {
@@ -114,7 +114,7 @@ func (c *Core) considerStaleClients(m *master, r *replica) {
 //
 // Rule: B-735.
 func (c *Core) considerStrandedWriters(m *master, r *replica) {
-	if r.isNode() {
+	if r.isClusterNode() {
 		r.stranded = health.StrandedWriters{} // cluster nodes redirect their clients
 		return
 	}
@@ -127,7 +127,7 @@ func (c *Core) considerStrandedWriters(m *master, r *replica) {
 	stranded := r.stranded.Observe(r.infoText, c.now.Mono, disconnectedAt)
 	if stranded && c.mayDisconnectClients(m, r) {
 		c.disconnectClients(r, "because writers may still be connected to it")
-		c.askAnew(&r.instance) // for the count that later errors are compared with
+		c.requestInfoNow(&r.instance) // for the count that later errors are compared with
 	}
 }
 
@@ -135,8 +135,8 @@ func (c *Core) considerStrandedWriters(m *master, r *replica) {
 func (c *Core) disconnectClients(r *replica, reason string) {
 	m, cn := r.of, &r.link.cmd
 	c.logLine(event.LevelNotice, "Disconnecting the clients of "+r.name+", a former master of '"+m.name+"', "+reason)
-	for _, cmd := range replication.DisconnectClients(m.rename) {
-		c.sendGated(cn, pending{is: sendRest, inst: &r.instance}, cmd)
+	for _, cmd := range replication.DisconnectClients(m.commandName) {
+		c.sendGated(cn, pending{kind: sendFollowUp, inst: &r.instance}, cmd)
 	}
 	r.stale.sentOn, r.clientsKilledAt = cn.id, c.now.Mono
 }
@@ -148,16 +148,16 @@ func (c *Core) mayDisconnectClients(m *master, r *replica) bool {
 	if c.now.Mono-quietSince < max(c.params.PingPeriod, clientConnectTime) {
 		return false
 	}
-	isReplica := r.role == replication.Replica && !r.stray() && !r.is(&m.instance)
-	if !isReplica || c.leavesAlone(r) || r.nameUnchecked() {
+	isReplica := r.role == replication.Replica && !r.isStray() && !r.isSameServerAs(&m.instance)
+	if !isReplica || c.mustNotReconfigure(r) || r.nameUnchecked() {
 		return false
 	}
 	// The leader may have selected r. Closing its connection would drop the promotion command.
 	if c.awaitsLeader(m) {
 		return false
 	}
-	stable := m.failover.state == stateNone && m.connected() && c.looksSane(m) && !c.disk.Blocking
-	return stable && c.confirmed(m) && !c.awaitsLaggard(m, r)
+	stable := m.failover.state == stateNone && m.connected() && c.isHealthyMaster(m) && !c.disk.Blocking
+	return stable && c.isConfirmedByMajority(m) && !c.awaitsLaggard(m, r)
 }
 
 // awaitsLaggard reports whether to wait for a reachable peer that still announces r. The wait is
@@ -167,7 +167,7 @@ func (c *Core) awaitsLaggard(m *master, r *replica) bool {
 		return false
 	}
 	for _, p := range m.peers {
-		if c.tells(p) && p.said.addr.Same(r.addr) {
+		if c.hasCurrentHello(p) && p.announcedConfig.addr.Same(r.addr) {
 			return true
 		}
 	}

@@ -20,11 +20,11 @@ func TestVoterDoesNotDisconnectTheLeader(t *testing.T) {
 		markResponding(c, i)
 	}
 	r.info = replication.Info{Role: replication.Replica, MasterHost: m.addr.Host, MasterPort: m.addr.Port}
-	leader.said.addr = m.addr
-	leader.heardAt = c.now.Mono
+	leader.announcedConfig.addr = m.addr
+	leader.helloReceivedAt = c.now.Mono
 	require.True(t, c.mayDisconnectClients(m, r))
 
-	m.ballot.Answer(c.now.Mono, quorum.Ask{Epoch: 1, Candidate: quorum.RunID(leader.runID)}, c.standing(m))
+	m.ballot.Answer(c.now.Mono, quorum.Ask{Epoch: 1, Candidate: quorum.RunID(leader.runID)}, c.voteStanding(m))
 	require.True(t, c.awaitsLeader(m))
 	require.False(t, c.mayDisconnectClients(m, r))
 }

@@ -20,7 +20,7 @@ const (
 	// hostWord marks a SENTINEL ACK that carries a hostStatus. The peers' ACL users may already run that command.
 	hostWord = "HOST"
 	// hostStatusLasts allows for one lost report.
-	hostStatusLasts = 2*findEvery + findEvery/2
+	hostStatusLasts = 2*findingsPeriod + findingsPeriod/2
 	// maxHostStatusBytes has room for dozens of failing proxies of one group.
 	maxHostStatusBytes = 16 << 10
 )
@@ -60,7 +60,7 @@ func (c *Core) ownStatus(m *master) hostStatus {
 		h.Certificate = c.certificate
 	}
 	for _, p := range c.proxies {
-		if p.Name == m.familyName() {
+		if p.Name == m.clusterOrMasterName() {
 			h.Proxies = append(h.Proxies, p)
 		}
 	}
@@ -76,20 +76,20 @@ func (c *Core) ownName(m *master) string {
 	return replication.Join(host, c.helloPort())
 }
 
-func (c *Core) ownHost(m *master) string { return cmp.Or(c.announcedHost(), m.link.cmd.local) }
+func (c *Core) ownHost(m *master) string { return cmp.Or(c.announcedHost(), m.link.cmd.localIP) }
 
 // shareHostStatus sends this Sentinel's status to p. An empty status is sent only once, to clear the previous one, so
 // a healthy Sentinel without proxies or IPs to share causes no traffic.
 func (c *Core) shareHostStatus(p *peer) {
 	status := c.ownStatus(p.of)
 	status.ServerIPs = c.serverIPs(p.of)
-	canSend := p.connected() && p.link.isGosentinel && !p.mute() && !p.link.full()
+	canSend := p.connected() && p.link.isGosentinel && !p.isDisplaced() && !p.link.isFull()
 	if !canSend || (status.isEmpty() && !p.host.isShared) {
 		return
 	}
 	p.host.isShared = !status.isEmpty()
 	text, _ := escape.Marshal(status) // strings and numbers cannot fail
-	c.sendNow(&p.link.cmd, pending{is: sendPlain, inst: &p.instance}, []string{"SENTINEL", "ACK", p.of.name, hostWord, c.myID, string(text)})
+	c.sendNow(&p.link.cmd, pending{kind: sendPlain, inst: &p.instance}, []string{"SENTINEL", "ACK", p.of.name, hostWord, c.myID, string(text)})
 }
 
 // shareChangedStatus sends the status to all peers now, so that they do not keep reporting a fault after its repair.
@@ -116,7 +116,7 @@ func (c *Core) unsavedPeers(m *master) (count int) {
 func (c *Core) receiveHostStatus(id ReqID, m *master, runID string, text []byte) {
 	var status hostStatus
 	if len(text) > maxHostStatusBytes || escape.Unmarshal(text, &status) != nil {
-		c.refuse(id, "ERR Invalid status of a host")
+		c.replyError(id, "ERR Invalid status of a host")
 		return
 	}
 	if p := m.findPeer(runID); p != nil {

@@ -70,7 +70,7 @@ func TestProxyFailureBelongsToItsShard(t *testing.T) {
 	reporters := func(p ProxyService) (names []string) {
 		p.Cause = "it fails"
 		for _, m := range shards {
-			if r.c.failsFor(m, p) {
+			if r.c.isProxyFailureOf(m, p) {
 				names = append(names, m.name)
 			}
 		}
@@ -96,11 +96,11 @@ func TestPeersThatCannotSaveDoNotCountAsReady(t *testing.T) {
 	r := newShards(t, nil)
 	r.knowSettings()
 	m := r.c.clusters[0].shards[0]
-	r.c.general.StrictDurability, m.link.wellAt = true, r.c.now.Mono+1
+	r.c.globalConf.StrictDurability, m.link.lastValidReply = true, r.c.now.Mono+1
 	for k, p := range m.peers {
 		r.line("SENTINEL", "ACK", m.name, hostWord, p.runID, `{"not_saved":"read-only file system"}`)
-		require.Equal(t, k == 1, r.c.notReady(m) == "2 other Sentinels cannot save a vote", r.c.notReady(m))
+		require.Equal(t, k == 1, r.c.notReadyReason(m) == "2 other Sentinels cannot save a vote", r.c.notReadyReason(m))
 	}
-	r.c.general.StrictDurability = false
-	require.NotContains(t, r.c.notReady(m), "save", "they vote without saving")
+	r.c.globalConf.StrictDurability = false
+	require.NotContains(t, r.c.notReadyReason(m), "save", "they vote without saving")
 }

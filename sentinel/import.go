@@ -15,7 +15,7 @@ import (
 // isImporting reports whether m replicates from outside its group after having been put in maintenance. It still holds
 // after the maintenance has expired, because an import can take longer.
 func (c *Core) isImporting(m *master) bool {
-	if m.options.Maintenance.Stamp == 0 || m.ofCluster() {
+	if m.options.Maintenance.Stamp == 0 || m.belongsToCluster() {
 		return false
 	}
 	return c.sourceOf(&m.instance) == bestcopy.Outside && !membership.Unassigned(&m.info)
@@ -31,12 +31,12 @@ func (m *master) mayFollowItsSupervisor() bool {
 // isImportedHello reports whether a hello may come from a source's Sentinel that uses the same master name.
 func (c *Core) isImportedHello(m *master, h *hello.Message, from *instance) bool {
 	switch {
-	case from == nil, m.ofCluster(), m.findPeer(h.RunID) != nil:
+	case from == nil, m.belongsToCluster(), m.findPeer(h.RunID) != nil:
 		return false
 	case !c.inMaintenance(m) && !c.isImporting(m): // a hello can arrive before the INFO that shows an import
 		return false
 	}
-	announced, known := c.addressAsKnown(h.MasterIP, h.MasterPort)
+	announced, known := c.cachedAddress(h.MasterIP, h.MasterPort)
 	return !known || m.instanceAt(announced) == nil
 }
 

@@ -23,11 +23,11 @@ func (p *infoPoll) request() { p.isRequested = true }
 // stopWaiting allows another INFO, because the pending reply is lost or will be outdated.
 func (p *infoPoll) stopWaiting() { p.isAwaited = false }
 
-// askAfterCommand requests INFO to learn the effect of a command that has just been sent. A pending INFO does not
+// requestInfoAfterCommand requests INFO to learn the effect of a command that has just been sent. A pending INFO does not
 // delay it, because that one precedes the command.
-func (c *Core) askAfterCommand(i *instance) {
+func (c *Core) requestInfoAfterCommand(i *instance) {
 	i.infoPoll.stopWaiting()
-	c.askAnew(i)
+	c.requestInfoNow(i)
 }
 
 // inheritedInfoReply handles the reply to an INFO that was sent before a switch, on a link that i has taken over. That
@@ -38,13 +38,13 @@ func (c *Core) inheritedInfoReply(i *instance, v resp.Value, sentAt time.Duratio
 	i.infoPoll.isAwaited = isAwaited
 }
 
-// askInfo sends INFO to a master or replica if it is due. It sends the regular poll early if that is due by until, so
+// sendInfoIfDue sends INFO to a master or replica if it is due. It sends the regular poll early if that is due by until, so
 // that it shares a packet with a PING. At most one INFO is in flight, so a slow server gets no backlog.
 //
 // Rule: B-501, B-503.
-func (c *Core) askInfo(i *instance, until time.Duration) {
+func (c *Core) sendInfoIfDue(i *instance, until time.Duration) {
 	if due := c.infoDue(i); due > c.now.Mono {
-		if due > until || i.infoNext > c.now.Mono {
+		if due > until || i.infoRetryAt > c.now.Mono {
 			return
 		}
 		// Only the regular poll may be sent early. A fast poll that was sent early would just run faster.
@@ -55,15 +55,15 @@ func (c *Core) askInfo(i *instance, until time.Duration) {
 	if !i.infoPoll.isRequested {
 		i.infoEarly = 0
 	}
-	i.infoPoll, i.infoAsked = infoPoll{isAwaited: true}, c.now.Mono
-	c.sendNow(&i.link.cmd, pending{is: sendInfo, inst: i}, i.infoCommand())
+	i.infoPoll, i.infoQueriedAt = infoPoll{isAwaited: true}, c.now.Mono
+	c.sendNow(&i.link.cmd, pending{kind: sendInfo, inst: i}, i.infoCommand())
 	if i.replica != nil {
 		i.replica.lag.Query(i.of.head)
-		c.askForAck(i.replica)
+		c.requestReplicaAck(i.replica)
 		c.recheckName(i.replica)
 	}
 	if i.of.shard != nil {
-		c.askNode(i)
+		c.pollClusterNode(i)
 	}
 }
 
@@ -72,16 +72,16 @@ func (c *Core) infoDue(i *instance) time.Duration {
 	if i.kind == kindPeer || i.infoPoll.isAwaited || i.link.cmd.state == connClosed {
 		return farAway
 	}
-	if i.infoPoll.isRequested || i.infoAsked == never {
-		return max(c.now.Mono, i.infoNext)
+	if i.infoPoll.isRequested || i.infoQueriedAt == never {
+		return max(c.now.Mono, i.infoRetryAt)
 	}
-	due := i.infoAsked + c.infoPeriod(i)
+	due := i.infoQueriedAt + c.infoPeriod(i)
 	// Regular polls are aligned with those of other links, to save wakeups. A master's short period can expire without
 	// any input (G-31), so its deadline is never later than the regular one either.
-	if usual := c.params.InfoPeriod; due == i.infoAsked+usual || i.kind == kindMaster {
-		due = min(due, c.turn(i.link, i.infoAsked+usual-min(i.infoEarly, usual), usual))
+	if usual := c.params.InfoPeriod; due == i.infoQueriedAt+usual || i.kind == kindMaster {
+		due = min(due, c.alignDue(i.link, i.infoQueriedAt+usual-min(i.infoEarly, usual), usual))
 	}
-	return max(due, i.infoNext)
+	return max(due, i.infoRetryAt)
 }
 
 // infoPeriod returns the current interval between INFO queries to i: the shortest that any reason requires.
@@ -94,14 +94,14 @@ func (c *Core) infoPeriod(i *instance) time.Duration {
 	} else {
 		period = c.masterInfoPeriod(i.of)
 	}
-	if i.isNode() {
-		period = min(period, c.nodePeriod(i))
+	if i.isClusterNode() {
+		period = min(period, c.clusterNodeInfoPeriod(i))
 	}
 	if i.replica != nil && i.replica.linkWatch.Active() {
 		period = min(period, relinkPoll)
 	}
 	if i.replica != nil && i.replica.isWitnessedSeed() {
-		period = min(period, fastInfo) // clients write to the old source until INFO shows the cut-over
+		period = min(period, fastInfoPeriod) // clients write to the old source until INFO shows the cut-over
 	}
 	if i.awaitsRewriteToJoin() {
 		return min(period, joinPoll)
@@ -109,7 +109,7 @@ func (c *Core) infoPeriod(i *instance) time.Duration {
 	lacksInfo := i.infoError || i.infoAt == never
 	// Synchronous mode, the detection of disk stalls and a failback all depend on changes between replies.
 	if lacksInfo || i.of.wantsSync() || i.process.fsyncs.Delayed() || i.mayFailBack() {
-		return min(period, fastInfo)
+		return min(period, fastInfoPeriod)
 	}
 	return period
 }
@@ -118,20 +118,20 @@ func (c *Core) infoPeriod(i *instance) time.Duration {
 func (c *Core) masterInfoPeriod(m *master) time.Duration {
 	regular := c.params.InfoPeriod
 	switch {
-	case m.failover.awaitsHandover():
-		return min(regular, handoverLook)
+	case m.failover.awaitsSwitchover():
+		return min(regular, switchoverInfoPeriod)
 	// Its data can be compared with that of the replicas only after it has loaded.
-	case m.info.Loading && m.process.unchecked && !m.isOnlyWatched():
+	case m.info.Loading && m.process.unchecked && !m.isMonitorOnly():
 		return min(regular, loadingPoll)
 	// Writers wait while a master is in a switchover, so its end must be seen soon (G-31, G-35).
-	case m.role == replication.Replica || m.info.Failover > replication.NoFailover || c.mayBeHandingOver(m):
-		return min(regular, fastInfo)
+	case m.role == replication.Replica || m.info.Failover > replication.NoFailover || c.peerMayRunSwitchover(m):
+		return min(regular, fastInfoPeriod)
 	// A lag, a loss of data and a restart are all evaluated against the master's current offset.
 	case m.lagging || m.copies.lossAt != 0 || m.copies.history.Pending > 0:
-		return min(regular, fastInfo)
+		return min(regular, fastInfoPeriod)
 	// Only its offset shows whether it has accepted writes since its replicas lost their links (D-8).
 	case m.link.failure.RejectsWrites() && m.link.failure.Offset == 0:
-		return min(regular, fastInfo)
+		return min(regular, fastInfoPeriod)
 	}
 	return regular
 }
@@ -142,7 +142,7 @@ func (c *Core) replicaInfoPeriod(r *replica) time.Duration {
 	regular, m := c.params.InfoPeriod, r.of
 	f := &m.failover
 	switch {
-	case r.promoted && f.awaitsHandover():
+	case r.promoted && f.awaitsSwitchover():
 		return replication.HandoverPoll(c.now.Mono - f.sentAt)
 	case r.promoted && f.state == stateWaitPromotion:
 		return replication.PromotionPoll(f.polls)
@@ -157,18 +157,18 @@ func (c *Core) replicaInfoPeriod(r *replica) time.Duration {
 	case r.demoting:
 		return min(regular, replication.SyncPoll(c.now.Mono-r.demotedAt))
 	// A failover selects among replicas with recent INFO, and a lost link can be the first sign of an outage.
-	case m.odown, f.state != stateNone, r.unlinked():
-		return min(regular, fastInfo)
+	case m.odown, f.state != stateNone, r.isReplicationLinkDown():
+		return min(regular, fastInfoPeriod)
 	// Repointing a replica and disconnecting its clients happen only after an INFO reply.
-	case r.stray(), r.stale.pending, r.stranded.Watching():
-		return min(regular, fastInfo)
+	case r.isStray(), r.stale.pending, r.stranded.Watching():
+		return min(regular, fastInfoPeriod)
 	}
 	return regular
 }
 
 const (
-	fastInfo   = time.Second            // the period while a decision may depend on the next reply (B-502)
-	selectPoll = 100 * time.Millisecond // the period while a failover selects a replica (E-50)
+	fastInfoPeriod = time.Second            // the period while a decision may depend on the next reply (B-502)
+	selectPoll     = 100 * time.Millisecond // the period while a failover selects a replica (E-50)
 )
 
 // infoReply handles the reply to an INFO that was sent at sentAt. It first records what the server reports, and then,
@@ -178,23 +178,23 @@ const (
 func (c *Core) infoReply(i *instance, v resp.Value, sentAt time.Duration) {
 	i.infoPoll.isAwaited = false
 	c.touch(i)
-	c.heardInfo(i)
+	c.wakePreparations(i)
 	i.infoError = v.Kind != resp.Bulk && v.Kind != resp.Verbatim
 	if i.infoError {
 		// Retry in a second, not after the regular period. A former master that replies BUSY accepts writes as soon as
 		// its script ends, and is demoted only after a successful INFO.
-		i.infoNext = c.now.Mono + time.Second
+		i.infoRetryAt = c.now.Mono + time.Second
 		c.touch(&i.of.node) // an error ends the wait for a promotion
 		return
 	}
 	if i.replica != nil && i.of.failover.state == stateWaitPromotion && i.replica.promoted {
 		i.of.failover.countPoll()
 	}
-	if v.Str != i.infoText || i.infoAnew {
+	if v.Str != i.infoText || i.mustReparseInfo {
 		i.readInfo(v.Str)
 	}
 	i.infoAt, i.infoSentAt = c.now.Mono, sentAt
-	c.learn(i)
+	c.applyInfo(i)
 	c.observeLag(i)
 	c.touch(&i.of.node)
 	if i.replica == nil {
@@ -213,21 +213,21 @@ func (c *Core) infoReply(i *instance, v resp.Value, sentAt time.Duration) {
 		c.reviewCopies(i.of)
 	}
 	if r := i.replica; r != nil {
-		c.considerCutOver(i.of, r)
-		c.considerRole(i.of, r)
+		c.detectCutOver(i.of, r)
+		c.repointIfStray(i.of, r)
 		c.considerFollowingByIP(i.of, r)
 		c.considerPromotion(i.of, r, sentAt)
-		c.considerSync(i.of, r)
+		c.trackRepointProgress(i.of, r)
 		c.considerStaleClients(i.of, r)
 		c.considerStrandedWriters(i.of, r)
 	} else {
-		c.considerHandover(i.of, sentAt)
-		c.considerSeed(i.of)
+		c.applyInfoToSwitchover(i.of, sentAt)
+		c.detectReplacedSeed(i.of)
 		// This reply may be the confirmation that stray replicas wait for. Without this loop, each would wait for its
 		// own next INFO (B-524).
 		for _, r := range i.of.replicas {
-			if r.stray() {
-				c.considerRole(i.of, r)
+			if r.isStray() {
+				c.repointIfStray(i.of, r)
 			}
 		}
 	}
@@ -237,14 +237,14 @@ func (c *Core) infoReply(i *instance, v resp.Value, sentAt time.Duration) {
 // with hundreds of replicas.
 const maxInfoText = 64 << 10
 
-// askAnew makes INFO due immediately, and cancels the delay that follows an error reply.
+// requestInfoNow makes INFO due immediately, and cancels the delay that follows an error reply.
 //
 // Rule: B-503, W-12.
-func (c *Core) askAnew(i *instance) {
+func (c *Core) requestInfoNow(i *instance) {
 	if i.kind == kindPeer {
 		return
 	}
-	i.infoPoll.isRequested, i.infoNext = true, never
+	i.infoPoll.isRequested, i.infoRetryAt = true, never
 	c.touch(i)
 }
 
@@ -258,13 +258,13 @@ func (i *instance) readInfo(text string) {
 	// Its supervisor is about to start the rewrite, if it has not yet.
 	i.info.RewritingAOF = i.info.RewritingAOF || membership.Preparing(&i.info)
 	// A later reply that equals the truncated text is a different reply, and must be parsed.
-	if i.infoAnew = len(text) > maxInfoText; i.infoAnew {
+	if i.mustReparseInfo = len(text) > maxInfoText; i.mustReparseInfo {
 		text = strings.Clone(text[:strings.LastIndexByte(text[:maxInfoText], '\n')+1])
 	}
 	i.infoText = text
 	if i.info.Role == replication.Replica {
 		if i.info.MasterPort != old.MasterPort || !equalFold(i.info.MasterHost, old.MasterHost) {
-			i.confMoved = true
+			i.upstreamChanged = true
 		}
 		return
 	}
@@ -273,18 +273,18 @@ func (i *instance) readInfo(text string) {
 	i.info.Offset, i.info.Announced = old.Offset, old.Announced
 }
 
-// learn updates the state of i from the INFO that has just been parsed: its run ID, role, replicas and data history.
+// applyInfo updates the state of i from the INFO that has just been parsed: its run ID, role, replicas and data history.
 // It also runs in TILT, because it records facts and reconfigures no server.
 //
 // Rule: behaviour.md 5.2, B-313, B-520, W-19.
-func (c *Core) learn(i *instance) {
+func (c *Core) applyInfo(i *instance) {
 	in, m := &i.info, i.of
 	if in.RunID != "" && in.RunID != i.runID {
 		// Only a change of the run ID is a restart. The first one is not.
 		if i.runID != "" {
 			c.event(event.Reboot, i, "")
 			if m.shard != nil {
-				m.shard.of.tending.calmSince = never // the cluster was unstable, even if no poll showed an outage
+				m.shard.of.upkeep.stableSince = never // the cluster was unstable, even if no poll showed an outage
 			}
 			if i.kind == kindMaster {
 				// Its data may be gone, and replicas would copy the emptiness (redis #2087).
@@ -296,7 +296,7 @@ func (c *Core) learn(i *instance) {
 	if i.kind == kindMaster {
 		m.observeHandover(in.Failover, c.now.Mono)
 		for _, r := range in.Replicas {
-			c.learnReplica(m, r)
+			c.addListedReplica(m, r)
 		}
 		if in.Role == replication.Master {
 			m.clearForgotten()
@@ -305,62 +305,62 @@ func (c *Core) learn(i *instance) {
 		c.mergeReplicas(m)
 	}
 	if in.Role != i.role {
-		c.roleChanged(i, in.Role)
+		c.recordRoleChange(i, in.Role)
 		if m.shard != nil {
-			c.nodeChanged(i, in.Role)
-			m.shard.of.tending.calmSince = never // a role change also shows that the cluster was unstable
+			c.handleNodeRoleChange(i, in.Role)
+			m.shard.of.upkeep.stableSince = never // a role change also shows that the cluster was unstable
 		}
 	}
 	if m.shard != nil && in.Role == replication.Master {
-		m.shard.of.memberToChange(i.addr).masterAt = c.now.Mono
+		m.shard.of.writableMember(i.addr).masterAt = c.now.Mono
 	}
-	c.hearKind(i)
-	if i.confMoved {
-		i.confMoved, i.confSince = false, c.now.Mono
+	c.checkIsRedisServer(i)
+	if i.upstreamChanged {
+		i.upstreamChanged, i.upstreamSince = false, c.now.Mono
 	}
 	if r := i.replica; r != nil && in.Role == replication.Replica {
-		r.followed = true
+		r.hasBeenReplica = true
 		c.noteMove(r)
 	}
 	if i.replica != nil {
 		c.observeReplica(i.replica)
-		c.recognise(i.replica)
+		c.updateIdentity(i.replica)
 	}
 	c.observeCopy(i)
 	if i.kind == kindMaster {
 		c.observeMasterFailures(m)
 	}
-	c.tellNode(i)
+	c.warnOnceIfClusterNode(i)
 }
 
-// hearKind logs a problem if i reports no role, and its end when it reports one again. Such a server cannot be failed
+// checkIsRedisServer logs a problem if i reports no role, and its end when it reports one again. Such a server cannot be failed
 // over. A typical cause is that the configured port is that of another Sentinel.
 //
 // Rule: B-931.
-func (c *Core) hearKind(i *instance) {
+func (c *Core) checkIsRedisServer(i *instance) {
 	if i.role != replication.Unknown {
-		c.appease(i.link, problems.NotRedis, "", "reports a role in INFO again")
+		c.resolveProblem(i.link, problems.NotRedis, "", "reports a role in INFO again")
 		return
 	}
 	mode := problems.ServerMode(i.infoText)
-	c.complain(i.link, problems.NotRedis, "", "reports no role in INFO (%s), so it is not a Redis server that can be monitored. Check the address", mode)
+	c.reportProblem(i.link, problems.NotRedis, "", "reports no role in INFO (%s), so it is not a Redis server that can be monitored. Check the address", mode)
 }
 
-// roleChanged records a new reported role. It publishes +role-change if that is the expected role, and otherwise
+// recordRoleChange records a new reported role. It publishes +role-change if that is the expected role, and otherwise
 // -role-change. A server that reports no role counts as neither a master nor a replica.
 //
 // Rule: B-520.
-func (c *Core) roleChanged(i *instance, role replication.Role) {
+func (c *Core) recordRoleChange(i *instance, role replication.Role) {
 	i.role, i.roleSince = role, c.now.Mono
 	if role == replication.Replica {
-		i.confSince = c.now.Mono
+		i.upstreamSince = c.now.Mono
 		// The master may have handed over to one of its replicas. Query them all to find out which (G-31).
 		if i.kind == kindMaster {
 			if !i.sdown {
-				i.of.election.outageOver() // it was healthy, so the pause after earlier failed attempts does not apply
+				i.of.election.resetBackoff() // it was healthy, so the pause after earlier failed attempts does not apply
 			}
 			for _, r := range i.of.replicas {
-				c.askAnew(&r.instance)
+				c.requestInfoNow(&r.instance)
 			}
 		}
 	}
@@ -387,15 +387,15 @@ func shownRole(role replication.Role) string {
 // maxReplicas bounds the replicas remembered for one master.
 const maxReplicas = 4096
 
-// learnReplica starts to monitor a replica that the master lists in INFO, unless it is already known.
+// addListedReplica starts to monitor a replica that the master lists in INFO, unless it is already known.
 //
 // Rule: B-102, B-511.
-func (c *Core) learnReplica(m *master, listed replication.Reported) {
+func (c *Core) addListedReplica(m *master, listed replication.Reported) {
 	// Compare the text first, because every INFO repeats the list and resolving each address is expensive (W-34).
-	if len(m.replicas) >= maxReplicas || m.lists(listed) || listed.Host == membership.HiddenHost {
+	if len(m.replicas) >= maxReplicas || m.hasReplicaNamed(listed) || listed.Host == membership.HiddenHost {
 		return
 	}
-	addr, ok := c.address(listed.Host, listed.Port)
+	addr, ok := c.addressOrLookup(listed.Host, listed.Port)
 	if !ok {
 		if listed.Host != m.badReplica {
 			m.badReplica = listed.Host
@@ -407,12 +407,12 @@ func (c *Core) learnReplica(m *master, listed replication.Reported) {
 		return
 	}
 	r := c.newReplica(m, addr)
-	c.changeMaster(m)
+	c.markMasterChanged(m)
 	c.event(event.Slave, &r.instance, "")
 }
 
-// lists reports whether a known replica of m has exactly this host text and port.
-func (m *master) lists(listed replication.Reported) bool {
+// hasReplicaNamed reports whether a known replica of m has exactly this host text and port.
+func (m *master) hasReplicaNamed(listed replication.Reported) bool {
 	for _, r := range m.replicas {
 		if r.addr.Port == listed.Port && r.addr.Host == listed.Host {
 			return true

@@ -8,20 +8,20 @@ import (
 
 // infoState is what a master or replica last reported in INFO, and the state of the polling.
 type infoState struct {
-	info       replication.Info
-	infoText   string
-	infoAnew   bool          // parse the next reply even if it equals infoText, which is truncated or no longer matches info
-	infoAt     time.Duration // when the last successful reply arrived; never = none
-	infoPoll   infoPoll
-	infoNext   time.Duration    // earliest time of the next query, after an error reply
-	infoError  bool             // the last reply was an error
-	infoAsked  time.Duration    // when the last query was sent
-	infoEarly  time.Duration    // how much earlier than its period the next query is sent; see staggerInfo
-	infoSentAt time.Duration    // when the query of the last successful reply was sent
-	role       replication.Role // as last reported; the expected role before the first reply
-	roleSince  time.Duration
-	confSince  time.Duration // when the reported master last changed
-	confMoved  bool          // the reply just parsed names another master, and confSince is not updated yet
+	info            replication.Info
+	infoText        string
+	mustReparseInfo bool          // parse the next reply even if it equals infoText, which is truncated or no longer matches info
+	infoAt          time.Duration // when the last successful reply arrived; never = none
+	infoPoll        infoPoll
+	infoRetryAt     time.Duration    // earliest time of the next query, after an error reply
+	infoError       bool             // the last reply was an error
+	infoQueriedAt   time.Duration    // when the last query was sent
+	infoEarly       time.Duration    // how much earlier than its period the next query is sent; see staggerInfo
+	infoSentAt      time.Duration    // when the query of the last successful reply was sent
+	role            replication.Role // as last reported; the expected role before the first reply
+	roleSince       time.Duration
+	upstreamSince   time.Duration // when the reported master last changed
+	upstreamChanged bool          // the reply just parsed names another master, and upstreamSince is not updated yet
 }
 
 // demotionState tracks the SLAVEOF that returns a stray server to the master.
@@ -30,33 +30,33 @@ type demotionState struct {
 	demoting  bool          // +convert-to-slave is pending until it reports the replica role (E-57)
 }
 
-// unreported returns the Redis defaults, which are assumed for a server before its first INFO.
-func unreported() replication.Info {
+// defaultInfo returns the Redis defaults, which are assumed for a server before its first INFO.
+func defaultInfo() replication.Info {
 	return replication.Info{Priority: 100, Announced: true}
 }
 
 // resetInfo discards the previous master's INFO after a switch. promoted is the last INFO of the new one.
 func (m *master) resetInfo(now time.Duration, promoted *replication.Info) {
 	m.runID, m.infoText = "", ""
-	m.info, m.infoAt, m.infoAsked, m.infoNext = unreported(), never, never, never
+	m.info, m.infoAt, m.infoQueriedAt, m.infoRetryAt = defaultInfo(), never, never, never
 	// Keep the replication IDs. The new master may fail before its next INFO, and they identify its data (E-55).
 	m.info.ReplID, m.info.ReplID2 = promoted.ReplID, promoted.ReplID2
 	m.infoPoll.stopWaiting()
-	m.role, m.roleSince, m.confSince = replication.Master, now, now
+	m.role, m.roleSince, m.upstreamSince = replication.Master, now, now
 }
 
 // forgetReportedRole discards the master's run ID and role for a RESET. The next INFO is parsed even if it is unchanged.
 func (m *master) forgetReportedRole(now time.Duration) {
 	m.runID = ""
 	m.info.MasterHost, m.info.MasterPort = "", 0
-	m.infoAnew = true
-	m.role, m.roleSince, m.confSince = replication.Master, now, now
+	m.mustReparseInfo = true
+	m.role, m.roleSince, m.upstreamSince = replication.Master, now, now
 }
 
 // infoLost allows another INFO, because the connection has closed before the reply.
 func (s *infoState) infoLost() {
 	s.infoPoll.stopWaiting()
-	s.infoAsked = never
+	s.infoQueriedAt = never
 }
 
 // expireInfo makes the last INFO count as never received.
@@ -66,7 +66,9 @@ func (s *infoState) expireInfo() { s.infoAt = never }
 func (s *infoState) ageInfo(d time.Duration) { s.infoAt = backdated(s.infoAt, d) }
 
 // assumeHandoverEnded overrides the reported state of a FAILOVER command until the next INFO.
-func (s *infoState) assumeHandoverEnded() { s.info.Failover, s.infoAnew = replication.NoFailover, true }
+func (s *infoState) assumeHandoverEnded() {
+	s.info.Failover, s.mustReparseInfo = replication.NoFailover, true
+}
 
 // staggerInfo sends the next INFO early, so that instances do not all become due together.
 func (c *Core) staggerInfo(i *instance) { i.infoEarly = c.takePhase(c.params.InfoPeriod) }

@@ -12,10 +12,10 @@ import (
 // role or replicates from another server. SLAVEOF erases its data, so each step first rules out that this Sentinel
 // is the one with the outdated configuration.
 
-// looksSane reports whether m is a healthy master whose data replicas may safely copy.
+// isHealthyMaster reports whether m is a healthy master whose data replicas may safely copy.
 //
 // Rule: B-522.
-func (c *Core) looksSane(m *master) bool {
+func (c *Core) isHealthyMaster(m *master) bool {
 	isWorkingMaster := m.role == replication.Master && !m.sdown && !m.odown
 	// A replica would replace its data with that of a master that has restarted with less.
 	mayLackData := m.copies.comparing || m.copies.unfit || m.process.unchecked
@@ -23,25 +23,25 @@ func (c *Core) looksSane(m *master) bool {
 	return isWorkingMaster && !mayLackData && hasRecentInfo
 }
 
-// stray reports whether r claims the master role, or replicates from a server other than its master. A replica that
+// isStray reports whether r claims the master role, or replicates from a server other than its master. A replica that
 // the master lists may know it by another address, and is not stray unless that address is a dead IP.
 //
 // Rule: R-24.
-func (r *replica) stray() bool {
+func (r *replica) isStray() bool {
 	if r.infoAt == never {
 		return false
 	}
 	if r.role != replication.Replica {
 		return r.role == replication.Master
 	}
-	return !r.followsAddr(r.of.addr) && (!r.of.serves(r) || r.followsDeadIP())
+	return !r.followsAddr(r.of.addr) && (!r.of.confirmsReplica(r) || r.followsDeadIP())
 }
 
-// unlinked reports whether r reports that its replication link is down. The downtime alone does not show that, because
+// isReplicationLinkDown reports whether r reports that its replication link is down. The downtime alone does not show that, because
 // it is 0 s immediately after a change of master.
 //
 // Rule: B-502.
-func (r *replica) unlinked() bool {
+func (r *replica) isReplicationLinkDown() bool {
 	return r.info.LinkDown != 0 || r.info.Role == replication.Replica && !r.info.LinkUp
 }
 
@@ -58,10 +58,10 @@ func (i *instance) reportsToFollow(a replication.Addr) bool {
 	return a.HasIP(in.MasterHost) || equalFold(in.MasterHost, a.Host) || i.of.peerReachesAt(a, in.MasterHost)
 }
 
-// considerRole points r back to m if it is stray and that is safe. It also announces the end of a demotion.
+// repointIfStray points r back to m if it is stray and that is safe. It also announces the end of a demotion.
 //
 // Rule: behaviour.md 5.3, B-523, B-524, W-12, W-14, E-53, E-57, G-64.
-func (c *Core) considerRole(m *master, r *replica) {
+func (c *Core) repointIfStray(m *master, r *replica) {
 	// The demotion has already happened, so the checks below do not apply to its event.
 	if r.role == replication.Replica && r.demoting {
 		r.demoting = false
@@ -85,15 +85,15 @@ func (c *Core) considerRole(m *master, r *replica) {
 func (c *Core) needsRepointing(r *replica) bool {
 	m := r.of
 	switch {
-	case !r.stray(), !r.connected():
-	case c.leavesAlone(r): // it may belong to another group, whose data a full sync would erase
-	case c.maintenanceLeaves(m, r): // an operator may have changed it on purpose
+	case !r.isStray(), !r.connected():
+	case c.mustNotReconfigure(r): // it may belong to another group, whose data a full sync would erase
+	case c.maintenanceForbidsRepoint(m, r): // an operator may have changed it on purpose
 	case r.promoted: // a failover is making it the master
-	case r.is(&m.instance): // it is the master under another address, and would replicate from itself
-	case r.isNode(): // Redis Cluster assigns the roles of its nodes
-	case r.left: // the last failover still repoints it, within the limit of parallel-syncs
+	case r.isSameServerAs(&m.instance): // it is the master under another address, and would replicate from itself
+	case r.isClusterNode(): // Redis Cluster assigns the roles of its nodes
+	case r.awaitsRepoint: // the last failover still repoints it, within the limit of parallel-syncs
 	case r.nameUnchecked(): // its host name may resolve to another server by now
-	case c.now.Mono-r.demotedAt < demoteAgain: // wait for the previous SLAVEOF to take effect
+	case c.now.Mono-r.demotedAt < repointInterval: // wait for the previous SLAVEOF to take effect
 	default:
 		return true
 	}
@@ -106,8 +106,8 @@ func (c *Core) mayReconfigure(m *master) bool {
 	case c.tilt: // after a stall, its observations may be outdated
 	case c.disk.Blocking: // the command would wait for the disk, and could be outdated when it is sent
 	case m.failover.state != stateNone: // the failover repoints the replicas itself
-	case !c.looksSane(m): // the replica would copy a server that is down, is no master or has lost data
-	case c.isDeaf(m): // it may have missed a newer configuration
+	case !c.isHealthyMaster(m): // the replica would copy a server that is down, is no master or has lost data
+	case c.missesPeerHellos(m): // it may have missed a newer configuration
 	case c.outvoted(m): // a majority announces another address in the same config epoch
 	default:
 		return true
@@ -117,18 +117,18 @@ func (c *Core) mayReconfigure(m *master) bool {
 
 // demoteStrayMaster makes r, which reports the master role, a replica of m once its waiting time has passed.
 func (c *Core) demoteStrayMaster(m *master, r *replica) {
-	if c.now.Mono < c.convertTime(m, r) {
+	if c.now.Mono < c.demotionTime(m, r) {
 		return
 	}
 	// A server that has been a replica may just have swapped roles with m (G-30), so m must confirm its role
 	// first. A former master that returns is demoted without that delay, because it accepts writes (B-522).
-	mayHaveSwapped := r.followed || !c.convertsAtOnce(m, r)
+	mayHaveSwapped := r.hasBeenReplica || !c.mayDemoteImmediately(m, r)
 	if mayHaveSwapped && !c.ensureMasterInfoSince(m, r.roleSince) {
 		return
 	}
-	c.follow(r, m.addr)
+	c.repointReplica(r, m.addr)
 	r.demotedAt = c.now.Mono
-	if c.convertsAtOnce(m, r) {
+	if c.mayDemoteImmediately(m, r) {
 		// The server can reject the command, so the event waits until it reports the replica role (E-57).
 		r.demoting = true
 		return
@@ -138,66 +138,66 @@ func (c *Core) demoteStrayMaster(m *master, r *replica) {
 
 // repointStrayReplica points r, which replicates from another server, to m once its waiting time has passed.
 func (c *Core) repointStrayReplica(m *master, r *replica) {
-	if c.now.Mono < c.fixTime(m, r) {
+	if c.now.Mono < c.repointTime(m, r) {
 		return
 	}
 	// Unless a failover has missed r, a client has repointed it, and may have changed the role of m too.
-	if !m.leftBehind(r) && !c.ensureMasterInfoSince(m, r.confSince) {
+	if !m.leftBehind(r) && !c.ensureMasterInfoSince(m, r.upstreamSince) {
 		return
 	}
 	if c.followsAlias(m, r) {
 		return // it already replicates from m, under another address
 	}
-	c.follow(r, m.addr)
+	c.repointReplica(r, m.addr)
 	r.demotedAt = c.now.Mono
 	c.event(event.FixSlaveConfig, &r.instance, "")
 }
 
-// demoteAgain is the minimum interval between two SLAVEOF commands to one stray replica.
-const demoteAgain = time.Second
+// repointInterval is the minimum interval between two SLAVEOF commands to one stray replica.
+const repointInterval = time.Second
 
-// convertsAtOnce reports whether r, which reports the master role, may be demoted without the usual wait. That holds
+// mayDemoteImmediately reports whether r, which reports the master role, may be demoted without the usual wait. That holds
 // for a former master that has returned and for a replica whose promotion failed: no newer configuration names them,
 // and clients lose what they write to them. A majority must confirm the current configuration, and this Sentinel must
 // have no vote with an unknown outcome, because that election may have promoted r.
 //
 // Rule: W-12, E-44, E-53, E-57.
-func (c *Core) convertsAtOnce(m *master, r *replica) bool {
-	if m.ballot.Unfinished(m.configEpoch) || !c.confirmed(m) {
+func (c *Core) mayDemoteImmediately(m *master, r *replica) bool {
+	if m.ballot.Unfinished(m.configEpoch) || !c.isConfirmedByMajority(m) {
 		return false
 	}
-	return (!r.followed || r.unconfirmedPromotion) && c.mayDemote(&r.instance)
+	return (!r.hasBeenReplica || r.unconfirmedPromotion) && c.mayDemote(&r.instance)
 }
 
-// convertTime returns when r, which reports the master role, may be demoted. The wait starts at its role change or its
+// demotionTime returns when r, which reports the master role, may be demoted. The wait starts at its role change or its
 // last SDOWN, and gives a hello that announces r as the new master time to arrive.
-func (c *Core) convertTime(m *master, r *replica) time.Duration {
-	if c.convertsAtOnce(m, r) {
+func (c *Core) demotionTime(m *master, r *replica) time.Duration {
+	if c.mayDemoteImmediately(m, r) {
 		return c.now.Mono
 	}
 	return max(r.roleSince, r.lastDown(), never) + c.demotionWait()
 }
 
-// follow sends the transaction that makes r a replica of a, and requests INFO to see the result.
+// repointReplica sends the transaction that makes r a replica of a, and requests INFO to see the result.
 //
 // Rule: B-713, E-40.
-func (c *Core) follow(r *replica, a replication.Addr) {
+func (c *Core) repointReplica(r *replica, a replication.Addr) {
 	c.sendOrder(&r.instance, a)
 	r.infoPoll.request()
 	c.touch(&r.instance)
 }
 
-// isDeaf reports whether m has healthy peers, but none of their hellos has arrived for three publish periods. Hellos
+// missesPeerHellos reports whether m has healthy peers, but none of their hellos has arrived for three publish periods. Hellos
 // carry new configurations, so this Sentinel's may then be outdated.
 //
 // Rule: G-98, R-24.
-func (c *Core) isDeaf(m *master) bool {
+func (c *Core) missesPeerHellos(m *master) bool {
 	hasHealthyPeer := false
 	for _, p := range m.peers {
-		if p.sdown || p.mute() || !p.connected() {
+		if p.sdown || p.isDisplaced() || !p.connected() {
 			continue
 		}
-		if c.now.Mono-p.heardAt <= 3*c.params.PublishPeriod {
+		if c.now.Mono-p.helloReceivedAt <= 3*c.params.PublishPeriod {
 			return false
 		}
 		hasHealthyPeer = true
@@ -218,7 +218,7 @@ func (c *Core) mayDemote(i *instance) bool {
 	if c.now.Mono >= i.roleSince+c.demotionWait() {
 		return true
 	}
-	if !c.confirmed(m) {
+	if !c.isConfirmedByMajority(m) {
 		return false
 	}
 	// A leader requests the vote of every running Sentinel, but may not have reached one that is starting.
@@ -239,9 +239,9 @@ func (c *Core) peersShowNoElection(m *master, since time.Duration) bool {
 	confirmations := 1 // this Sentinel
 	for _, p := range m.peers {
 		switch {
-		case c.tells(p) && p.heardAt > since:
+		case c.hasCurrentHello(p) && p.helloReceivedAt > since:
 			confirmations++
-		case !p.sdown && !p.mute() && !p.dead():
+		case !p.sdown && !p.isDisplaced() && !p.dead():
 			return false // it may be forcing a failover without votes
 		}
 	}

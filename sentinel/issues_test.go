@@ -29,7 +29,7 @@ func TestIssue14728ReplicaListedTwiceIsOne(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			w := newWires(t, watched("mm", "10.0.0.1", 6379, 2))
-			w.pass(tickEvery)
+			w.pass(tickPeriod)
 			w.up(6379, false)
 			w.reply(6379, "INFO", resp.Str("role:master\r\nconnected_slaves:2\r\n"+tc.text))
 			list := w.ask("SENTINEL", "REPLICAS", "mm")

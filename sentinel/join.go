@@ -32,19 +32,19 @@ func (c *Core) expectsSupervisors(m *master) bool {
 	if m.hasSupervisedServer() {
 		return true
 	}
-	if m.ofCluster() || c.general.StateFile == "" {
+	if m.belongsToCluster() || c.globalConf.StateFile == "" {
 		return false
 	}
-	return c.general.HelloAuth == conf.AuthRequire || len(m.options.Servers) > 0
+	return c.globalConf.HelloAuth == conf.AuthRequire || len(m.options.Servers) > 0
 }
 
 // learnMaster replaces the configured address with the first one that a peer announces. It
 // publishes the usual events, because clients and proxies may have been given the old address.
 func (c *Core) learnMaster(m *master, p *peer, addr replication.Addr, h hello.Message) {
-	c.newConfiguration(m, h.ConfigEpoch)
+	c.setConfigEpoch(m, h.ConfigEpoch)
 	m.addrIsSeed = true // until the switch, so that its events are neither reported nor notified
 	c.event(event.ConfigUpdateFrom, &p.instance, "")
-	c.saySwitchHeard(m, endpointText{h.MasterIP, h.MasterPort})
+	c.publishPeerSwitch(m, endpointText{h.MasterIP, h.MasterPort})
 	c.switchMaster(m, addr, p.runID)
 	m.switched.forgetTime()
 	m.forgetSwitches()

@@ -55,7 +55,7 @@ func (c *Core) observeLag(i *instance) {
 	// By its next periodic query, a replica that is seconds behind would have passed this offset.
 	for _, r := range m.replicas {
 		if !r.sdown && r.connected() && m.head.Ahead(r.info.Offset) > notable {
-			c.askAnew(&r.instance)
+			c.requestInfoNow(&r.instance)
 		}
 	}
 }
@@ -70,7 +70,7 @@ func (c *Core) lagOf(r *replica) (bytes int64, known bool) {
 
 // lagBytes is r's replication lag, provided that it holds the master's data set.
 func (c *Core) lagBytes(r *replica) int64 {
-	isOverdue := r.infoPoll.isAwaited && c.now.Mono-r.infoAsked > lagReplyTime
+	isOverdue := r.infoPoll.isAwaited && c.now.Mono-r.infoQueriedAt > lagReplyTime
 	// A frozen replica cannot be measured, and must not keep its last good figure.
 	if r.sdown || !r.connected() || r.infoError || isOverdue {
 		return r.of.head.Ahead(r.info.Offset)

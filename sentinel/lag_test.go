@@ -28,7 +28,7 @@ func newLagRig(t *testing.T) *lagRig {
 	r := &lagRig{rig: newRig(t, boot), applied: func(written int64) int64 { return written }}
 	r.m, r.start = r.c.byName["mm"], r.now.Mono
 	r.m.link.cmd.state, r.m.replicas[0].link.cmd.state = connUp, connUp
-	r.m.replicas[0].infoNext = r.start + 3*time.Second // the periodic queries are out of phase
+	r.m.replicas[0].infoRetryAt = r.start + 3*time.Second // the periodic queries are out of phase
 	return r
 }
 
@@ -41,13 +41,13 @@ func (r *lagRig) run(d time.Duration, each func(d status.Detail)) {
 		// The replica comes first, so its reply to a query that the master's reply triggers takes one step.
 		for _, i := range []*instance{&r.m.replicas[0].instance, &r.m.instance} {
 			i.link.lastOK = r.c.now.Mono
-			r.c.askInfo(i, r.c.now.Mono)
+			r.c.sendInfoIfDue(i, r.c.now.Mono)
 			text := fmt.Sprintf("role:master\nmaster_replid:a\nmaster_repl_offset:%d\n", r.written())
 			if i.replica != nil {
 				text = fmt.Sprintf("role:slave\nmaster_replid:a\nmaster_host:10.0.0.1\nmaster_port:6379\nmaster_link_status:up\nslave_repl_offset:%d\n", r.applied(r.written()))
 			}
 			if i.infoPoll.isAwaited && (i.replica == nil || !r.frozen) {
-				r.c.infoReply(i, resp.Str(text), i.infoAsked)
+				r.c.infoReply(i, resp.Str(text), i.infoQueriedAt)
 			}
 		}
 		if each != nil {

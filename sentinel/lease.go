@@ -22,11 +22,11 @@ import (
 // Rule: P-20 to P-27.
 
 const (
-	leaseBoot   = lease.MaxDuration + 50*time.Millisecond // how long the previous process's leases may last
-	leaseWant   = 10 * time.Second                        // for how long after a request a lease counts as wanted
-	leaseMemory = 10 * time.Minute                        // how long after a request a master counts as having proxies
-	leaseFew    = 2                                       // a lease below 1/leaseFew of the request is refused
-	leaseBell   = "__gosentinel__:lease"                  // the channel that prompts proxies to request again
+	leaseRestartWait  = lease.MaxDuration + 50*time.Millisecond // how long the previous process's leases may last
+	leaseDemandWindow = 10 * time.Second                        // for how long after a request a lease counts as wanted
+	proxyMemory       = 10 * time.Minute                        // how long after a request a master counts as having proxies
+	minLeaseDivisor   = 2                                       // a lease below 1/minLeaseDivisor of the request is refused
+	leaseChannel      = "__gosentinel__:lease"                  // the channel that prompts proxies to request again
 
 	// leaseReevaluation is the shortest time between two reevaluations of a master for lease requests.
 	leaseReevaluation = 50 * time.Millisecond
@@ -39,14 +39,14 @@ const (
 //
 // Rule: P-21, P-23, P-27.
 type leases struct {
-	place
-	name   string
-	of     *master // the master on which they were granted
-	ledger lease.Ledger
-	wanted time.Duration // when a lease was last requested, or never
+	scheduleEntry
+	name        string
+	of          *master // the master on which they were granted
+	ledger      lease.Ledger
+	requestedAt time.Duration // when a lease was last requested, or never
 	// reevaluateAt is when a request next makes the Sentinel reevaluate the master.
 	reevaluateAt time.Duration
-	told         bool          // leases were being refused at the last check; a change is published
+	isRefusing   bool          // leases were being refused at the last check; a change is published
 	votes        []voteRequest // requests that wait for the last lease to end
 }
 
@@ -67,12 +67,12 @@ func (c *Core) leaseCommand(in Request) {
 	r, invalid, ok := lease.ParseRequest(in.Args[2:])
 	switch {
 	case !ok:
-		c.refuse(in.ID, "ERR Invalid argument '"+cmdargs.Echo(string(invalid))+"' for SENTINEL LEASE")
+		c.replyError(in.ID, "ERR Invalid argument '"+cmdargs.Echo(string(invalid))+"' for SENTINEL LEASE")
 	case r.Action == lease.Release:
 		c.releaseLeases(r.Holder, r.Serial, r.Names)
 		c.reply(in.ID, resp.OK)
 	case r.Action == lease.ReportRefusal:
-		c.proxyRefusing(in)
+		c.handleProxyRefusal(in)
 	default:
 		rows := make([]resp.Value, len(r.Names))
 		for k, name := range r.Names {
@@ -89,14 +89,14 @@ func (c *Core) leaseCommand(in Request) {
 // milliseconds, voters and the reason for a refusal. The proxy derives from the voters how many leases it needs.
 func (c *Core) grantLeaseRow(m *master, holder string, serial int64, requested time.Duration) resp.Value {
 	granted, why := c.grantLease(m, holder, serial, requested)
-	at := m.current()
+	at := m.announcedAddr()
 	voters := m.voters()
-	if c.doubtsCount(m) {
+	if c.doubtsExpectedSentinels(m) {
 		voters = m.knownVoters()
 	}
 	row := resp.List(resp.Str(m.name), resp.Str(at.Shown(c.announceHostnames)), resp.Int(int64(at.Port)), resp.Int(m.configEpoch.Wire()),
 		resp.Int(ms(granted)), resp.Int(int64(voters)), resp.Str(refusal.Text(why)))
-	if m.wantsSync() && !m.refusesHolder(holder) {
+	if m.wantsSync() && !m.isProxyTooOld(holder) {
 		row.Elems = append(row.Elems, c.syncLeaseFields(m, why)...)
 	}
 	return row
@@ -114,12 +114,12 @@ func (c *Core) grantLease(m *master, holder string, serial int64, requested time
 		l.reevaluateAt = c.now.Mono + leaseReevaluation
 		c.touch(&m.node)
 	}
-	l.wanted, m.proxiedUntil = c.now.Mono, c.now.Mono+leaseMemory
+	l.requestedAt, m.proxiedUntil = c.now.Mono, c.now.Mono+proxyMemory
 	c.touch(l)
 	if strings.HasSuffix(holder, syncrep.SharedLogin+syncrep.HolderSuffix) {
 		m.sync.noteSharedLogin(c.now.Mono)
 	}
-	if m.refusesHolder(holder) {
+	if m.isProxyTooOld(holder) {
 		c.logOldProxy(m)
 		return 0, refusal.LeaseUpgrade
 	}
@@ -127,8 +127,8 @@ func (c *Core) grantLease(m *master, holder string, serial int64, requested time
 		return 0, why
 	}
 	// The lease ends before any Sentinel can mark the master SDOWN, so it does not delay a failover.
-	granted = min(requested, m.currentInstance().link.lastOK+m.downAfter/2-c.now.Mono)
-	if granted < requested/leaseFew {
+	granted = min(requested, m.announcedInstance().link.lastOK+m.downAfter/2-c.now.Mono)
+	if granted < requested/minLeaseDivisor {
 		return 0, refusal.LeaseDown
 	}
 	// A proxy with writes in flight to a lost host releases nothing. A short lease is granted anyway,
@@ -144,9 +144,9 @@ func (c *Core) grantLease(m *master, holder string, serial int64, requested time
 	invariant.That(!m.ballot.Unfinished(m.configEpoch), "P-21", "granting a lease on %s while this Sentinel's vote may still elect a leader", m.name)
 	l.of = m
 	c.touchLeases(m)
-	if !c.general.Leases { // saved, so that a restarted process waits for these leases before it votes
-		c.general.Leases = true
-		c.change()
+	if !c.globalConf.Leases { // saved, so that a restarted process waits for these leases before it votes
+		c.globalConf.Leases = true
+		c.markChanged()
 	}
 	return granted, nil
 }
@@ -163,17 +163,17 @@ func (c *Core) whyNoLease(m *master, l *leases) refusal.Reason {
 	case l.of != m && c.now.Mono < l.ledger.End():
 		return refusal.LeaseYoung
 	// This Sentinel has forgotten some peers, so it would report too few voters, and a proxy would need too few leases.
-	case m.voters() < m.options.Quorum, c.doubtsCount(m):
+	case m.voters() < m.options.Quorum, c.doubtsExpectedSentinels(m):
 		return refusal.LeaseYoung
-	case c.mayBeVotedOut(m):
+	case c.hasOutstandingVote(m):
 		return refusal.LeaseVote
 	case c.disk.Unsaved, c.disk.Blocking:
 		return refusal.LeaseSave
-	case m.currentInstance().sdown:
+	case m.announcedInstance().sdown:
 		return refusal.LeaseDown
 	case c.awaitsRestartCheck(m):
 		return refusal.LeaseRestart
-	case c.syncWithheld(m) != syncrep.NotWithheld:
+	case c.leaseWithholdReason(m) != syncrep.NotWithheld:
 		return refusal.LeaseSync
 	}
 	return nil
@@ -190,16 +190,16 @@ func (m *master) usesLeases() bool {
 	}
 	inContact := 1
 	for _, p := range m.peers {
-		if p.counts() && p.link.wellAt > m.proxiedUntil {
+		if p.countsAsVoter() && p.link.lastValidReply > m.proxiedUntil {
 			inContact++
 		}
 	}
 	return inContact == 1 || inContact < quorum.Need(m.voters(), m.options.Quorum)
 }
 
-// mayBeVotedOut reports whether a cast or postponed vote of this Sentinel may elect a leader for m, under any of its
+// hasOutstandingVote reports whether a cast or postponed vote of this Sentinel may elect a leader for m, under any of its
 // names. A new lease would contradict the former, and could delay the latter indefinitely.
-func (c *Core) mayBeVotedOut(m *master) bool {
+func (c *Core) hasOutstandingVote(m *master) bool {
 	return slices.ContainsFunc(c.byAddr.All(m.addr), func(o *master) bool {
 		return o.leases != nil && len(o.leases.votes) > 0 || o.ballot.Unfinished(o.configEpoch)
 	})
@@ -208,7 +208,7 @@ func (c *Core) mayBeVotedOut(m *master) bool {
 // ensureLeases returns the leases under the name of m, and creates the record if necessary.
 func (c *Core) ensureLeases(m *master) *leases {
 	if m.leases == nil {
-		m.leases = &leases{name: m.name, of: m, ledger: lease.NewLedger(), wanted: never}
+		m.leases = &leases{name: m.name, of: m, ledger: lease.NewLedger(), requestedAt: never}
 		c.leases[m.name] = m.leases
 	}
 	return m.leases
@@ -281,18 +281,18 @@ func (c *Core) postponeVote(v voteRequest) bool {
 func (l *leases) act(c *Core) {
 	m := c.byName[l.name]
 	if c.now.Mono >= l.end(c) {
-		l.over(c, m)
+		l.expire(c, m)
 	}
-	if isRefusing := m == nil || c.whyNoLease(m, l) != nil; isRefusing != l.told {
-		l.told = isRefusing
+	if isRefusing := m == nil || c.whyNoLease(m, l) != nil; isRefusing != l.isRefusing {
+		l.isRefusing = isRefusing
 		// Waiting proxies can retry immediately, and holders can release early. Without holders, a refusal needs no notice.
 		if !isRefusing || l.ledger.Holders() > 0 {
-			c.emitNow(Tell{Channel: leaseBell, Payload: l.name})
+			c.emitNow(Tell{Channel: leaseChannel, Payload: l.name})
 		}
 	}
-	if l.ledger.Holders() == 0 && len(l.votes) == 0 && c.now.Mono >= l.wanted+leaseWant {
+	if l.ledger.Holders() == 0 && len(l.votes) == 0 && c.now.Mono >= l.requestedAt+leaseDemandWindow {
 		delete(c.leases, l.name)
-		c.drop(l)
+		c.unschedule(l)
 		if m != nil {
 			m.leases = nil
 			c.touch(&m.node)
@@ -308,9 +308,9 @@ func (l *leases) end(c *Core) time.Duration {
 	return max(l.ledger.End(), c.bootLeases)
 }
 
-// over forgets the expired holders and decides the postponed vote requests. m is the master that now has the name, or
+// expire forgets the expired holders and decides the postponed vote requests. m is the master that now has the name, or
 // nil.
-func (l *leases) over(c *Core, m *master) {
+func (l *leases) expire(c *Core, m *master) {
 	if l.ledger.Holders() > 0 {
 		l.ledger.DropHolders()
 		if m != nil {
@@ -332,7 +332,7 @@ func (l *leases) due(c *Core) time.Duration {
 	if l.ledger.Holders() > 0 || len(l.votes) > 0 {
 		return l.end(c)
 	}
-	return l.wanted + leaseWant
+	return l.requestedAt + leaseDemandWindow
 }
 
 // bindLeases gives a renamed master the leases that were granted under its new name.

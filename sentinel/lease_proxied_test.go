@@ -15,10 +15,10 @@ func TestProxiesAreForgottenOnlyInContactWithPeers(t *testing.T) {
 	w.c.grantLease(m, "proxy", 1, 0)
 	require.True(t, m.usesLeases())
 
-	w.c.now.Mono += 10 * leaseMemory
+	w.c.now.Mono += 10 * proxyMemory
 	require.True(t, m.usesLeases(), "a partitioned Sentinel cannot tell whether the proxies are gone")
-	m.peers[0].link.wellAt = m.proxiedUntil - time.Second
+	m.peers[0].link.lastValidReply = m.proxiedUntil - time.Second
 	require.True(t, m.usesLeases())
-	m.peers[0].link.wellAt = m.proxiedUntil + time.Second
+	m.peers[0].link.lastValidReply = m.proxiedUntil + time.Second
 	require.False(t, m.usesLeases())
 }

@@ -22,7 +22,7 @@ func leased(t *testing.T) *rig {
 // pong delivers a PING reply from the master.
 func (r *rig) pong() {
 	l := r.c.byName["mm"].link
-	l.lastOK, l.waits = r.now.Mono, false
+	l.lastOK, l.isPingPending = r.now.Mono, false
 }
 
 // saved reports to the core that all state is saved.
@@ -54,7 +54,7 @@ func TestLeaseCommand(t *testing.T) {
 	} {
 		require.Equal(t, "-ERR Invalid argument '"+tc.bad+"' for SENTINEL LEASE", r.line(append([]string{"sentinel", "lease"}, strings.Split(tc.words, " ")...)...))
 	}
-	require.Equal(t, "+OK", r.line("sentinel", "lease", "nobody", "1", "RELEASE", "mm", "nosuch"))
+	require.Equal(t, "+OK", r.line("sentinel", "lease", "unknown", "1", "RELEASE", "mm", "nosuch"))
 }
 
 // Rule: P-21, P-22.
@@ -200,7 +200,7 @@ func TestTheOwnVoteWaitsForLeases(t *testing.T) {
 	m := r.c.byName["mm"]
 	r.lease("p", 1, 400)
 	r.saved()
-	r.c.start(m, automatic)
+	r.c.startAttempt(m, kindAutomatic)
 	r.step(Tick{})
 	r.saved()
 	require.False(t, r.c.ownVoteCounts(m))

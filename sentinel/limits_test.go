@@ -104,7 +104,7 @@ func TestTimesAtTheirMaximum(t *testing.T) {
 	require.False(t, m.sdown || m.odown)
 	require.Less(t, r.c.visits-visits, uint64(4*36000), "no more than with each tick")
 	m.sdown, m.sdownSince = true, r.now.Mono
-	l := r.c.limits(m)
+	l := r.c.replicaLimits(m)
 	require.Greater(t, l.MaxLinkDown, time.Hour)
 	require.Greater(t, l.MaxInfoAge, time.Hour)
 	m.sdown = false

@@ -28,24 +28,24 @@ const maxPending = 100
 
 // conn is one of a link's connections. The struct is reused for each reconnect.
 type conn struct {
-	id       LinkID // 0 = closed
-	link     *link
-	pubsub   bool
-	state    connState
-	triedAt  time.Duration // the last connection attempt; initially never
-	heardAt  time.Duration // the last message on a Pub/Sub connection, or when it was opened
-	local    string        // this Sentinel's IP on it
-	answered bool          // it has received a reply
-	cutOff   connerr.EarlyEnds
-	sent     uint64 // numbers the tags
-	pending  pendings
-	ping     *Send // cached by pingSend
+	id            LinkID // 0 = closed
+	link          *link
+	pubsub        bool
+	state         connState
+	dialedAt      time.Duration // the last connection attempt; initially never
+	lastMessageAt time.Duration // the last message on a Pub/Sub connection, or when it was opened
+	localIP       string        // this Sentinel's IP on it
+	hasReplied    bool          // it has received a reply
+	earlyEnds     connerr.EarlyEnds
+	sent          uint64 // numbers the tags
+	pending       pendingQueue
+	ping          *Send // cached by pingSend
 
-	ip            string        // the IP that was dialled
-	upAt          time.Duration // when it was established
-	nameConfirmed bool          // a lookup started since then has returned ip
-	authError     string        // the error reply to its last AUTH
-	alternative   bool          // ip is not the instance's own, and is still being dialled (B-1128)
+	ip              string        // the IP that was dialled
+	upAt            time.Duration // when it was established
+	nameConfirmed   bool          // a lookup started since then has returned ip
+	authError       string        // the error reply to its last AUTH
+	isAlternativeIP bool          // ip is not the instance's own, and is still being dialled (B-1128)
 }
 
 // link holds the connections to an instance, and the ping clocks that measure its silence. It has a command connection
@@ -56,36 +56,36 @@ type conn struct {
 //
 // Rule: behaviour.md 1.3, B-121.
 type link struct {
-	place
-	users []*instance // several only for a peer; users[0] provides the address and the kind
-	cmd   conn
-	pub   conn
-	dual  bool // has a Pub/Sub connection
+	scheduleEntry
+	users     []*instance // several only for a peer; users[0] provides the address and the kind
+	cmd       conn
+	pub       conn
+	hasPubSub bool // has a Pub/Sub connection
 
-	waits        bool            // a PING has had no valid reply yet
-	pendingSince time.Duration   // when the oldest such PING was sent
-	pendingStall time.Duration   // Core.stalled at pendingSince
-	lastPing     time.Duration   // never makes a PING due immediately
-	lastOK       time.Duration   // the last valid PING reply, or restartClocks
-	okStall      time.Duration   // Core.stalled at lastOK
-	lastReply    time.Duration   // the last PING reply of any kind, or restartClocks
-	wellAt       time.Duration   // like lastOK, but restartClocks leaves it; 0 = no valid reply yet
-	rtt          time.Duration   // smoothed; 0 = not known
-	early        time.Duration   // how much earlier than its period the next PING is sent
-	pingError    string          // describes the last reply to PING, if an operator must correct its cause
-	unwell       bool            // the last PING reply was not PONG
-	denied       bool            // the last PING reply was NOAUTH
-	unseen       bool            // a local error prevented the last connection attempt
-	refusedAt    time.Duration   // the last refused attempt; never once an attempt has succeeded
-	watchGap     time.Duration   // the least time between dials that watch for a master's return (G-43)
-	refusals     int             // consecutive refused attempts, capped at refusalsMin
-	refusedSince time.Duration   // the first of those attempts
-	renewedAt    time.Duration   // the last immediate reconnect by renewCommands; initially never
-	movedAt      time.Duration   // when its host name last left a connected IP; initially never
-	formerMaster string          // run ID of the master that its host name has moved away from
-	complaints   problems.Set    // current problems of the instance; limits how often they are logged
-	failure      connerr.Failure // why the instance does not count as up, for status reports
-	errorReplyAt time.Duration   // the latest error reply that kept it from counting as up; 0 = none
+	isPingPending     bool            // a PING has had no valid reply yet
+	pendingSince      time.Duration   // when the oldest such PING was sent
+	pendingStall      time.Duration   // Core.stalled at pendingSince
+	lastPing          time.Duration   // never makes a PING due immediately
+	lastOK            time.Duration   // the last valid PING reply, or restartClocks
+	okStall           time.Duration   // Core.stalled at lastOK
+	lastReply         time.Duration   // the last PING reply of any kind, or restartClocks
+	lastValidReply    time.Duration   // like lastOK, but restartClocks leaves it; 0 = no valid reply yet
+	rtt               time.Duration   // smoothed; 0 = not known
+	pingOffset        time.Duration   // how much earlier than its period the next PING is sent
+	pingError         string          // describes the last reply to PING, if an operator must correct its cause
+	lacksPong         bool            // the last PING reply was not PONG
+	needsAuth         bool            // the last PING reply was NOAUTH
+	hasLocalDialError bool            // a local error prevented the last connection attempt
+	refusedAt         time.Duration   // the last refused attempt; never once an attempt has succeeded
+	watchGap          time.Duration   // the least time between dials that watch for a master's return (G-43)
+	refusals          int             // consecutive refused attempts, capped at minRefusals
+	refusedSince      time.Duration   // the first of those attempts
+	renewedAt         time.Duration   // the last immediate reconnect by replaceCommandConn; initially never
+	nameMovedAt       time.Duration   // when its host name last left a connected IP; initially never
+	formerMaster      string          // run ID of the master that its host name has moved away from
+	openProblems      problems.Set    // current problems of the instance; limits how often they are logged
+	failure           connerr.Failure // why the instance does not count as up, for status reports
+	errorReplyAt      time.Duration   // the latest error reply that kept it from counting as up; 0 = none
 
 	interruptedAt time.Duration // when the server last closed a responsive connection; initially never
 
@@ -99,8 +99,8 @@ type link struct {
 	pausedSince    time.Duration // when PUBLISH was first blocked since its last reply; 0 = not blocked
 	shutdown       shutdownWait
 
-	after time.Duration // caches downAfter; 0 = must be recomputed
-	downs int           // how many users are SDOWN
+	cachedDownAfter time.Duration // caches downAfter; 0 = must be recomputed
+	sdownUsers      int           // how many users are SDOWN
 
 	peerProcess // used only on a link to a peer
 }
@@ -108,20 +108,20 @@ type link struct {
 // newLink creates a link with i as its only user.
 func (c *Core) newLink(i *instance, hasPubSub bool) *link {
 	l := &link{
-		users: []*instance{i}, dual: hasPubSub,
-		refusedAt: never, renewedAt: never, movedAt: never, interruptedAt: never,
-		peerProcess: peerProcess{knownAt: c.now.Mono, seenAt: never, accusedAt: never, namedAt: never, replyGate: replyGate{voteReplyGateOpened: never}},
+		users: []*instance{i}, hasPubSub: hasPubSub,
+		refusedAt: never, renewedAt: never, nameMovedAt: never, interruptedAt: never,
+		peerProcess: peerProcess{knownAt: c.now.Mono, seenAt: never, refutationLoggedAt: never, addressAnnouncedAt: never, replyGate: replyGate{voteReplyGateOpened: never}},
 	}
-	l.cmd = conn{link: l, triedAt: never}
-	l.pub = conn{link: l, triedAt: never, pubsub: true}
-	c.linked += l.connections()
+	l.cmd = conn{link: l, dialedAt: never}
+	l.pub = conn{link: l, dialedAt: never, pubsub: true}
+	c.neededConns += l.connections()
 	c.restartClocks(l)
 	return l
 }
 
 // connections returns how many connections l needs.
 func (l *link) connections() int {
-	if l.dual {
+	if l.hasPubSub {
 		return 2
 	}
 	return 1
@@ -137,7 +137,7 @@ func (c *Core) joinPeerLink(p *peer) {
 		l = c.newLink(&p.instance, false)
 		c.peerLink[p.runID] = l
 	} else {
-		invariant.That(!l.gone && l.users[0].runID == p.runID, "B-121", "peer %s shares a link that is closed or belongs to another peer", p.runID)
+		invariant.That(!l.isDropped && l.users[0].runID == p.runID, "B-121", "peer %s shares a link that is closed or belongs to another peer", p.runID)
 		l.users = append(l.users, &p.instance)
 		c.downAfterChanged(l)
 	}
@@ -149,9 +149,9 @@ func (c *Core) joinPeerLink(p *peer) {
 // Rule: B-122.
 func (c *Core) leaveLink(i *instance) {
 	l := i.link
-	l.after = 0
+	l.cachedDownAfter = 0
 	if i.sdown {
-		l.downs--
+		l.sdownUsers--
 	}
 	if i.kind == kindPeer {
 		i.peer.dropDeliveries()
@@ -163,17 +163,17 @@ func (c *Core) leaveLink(i *instance) {
 	if len(l.users) > 0 {
 		return
 	}
-	c.discard(l)
+	c.discardLink(l)
 	if i.kind == kindPeer && c.peerLink[i.runID] == l {
 		delete(c.peerLink, i.runID)
 	}
 }
 
-// adopt transfers l to i during a master switch. The connections stay open, so that the server is monitored without a
+// transferLink transfers l to i during a master switch. The connections stay open, so that the server is monitored without a
 // gap. The ping clocks restart, which sends a PING immediately.
-func (c *Core) adopt(i *instance, l *link) {
+func (c *Core) transferLink(i *instance, l *link) {
 	l.users = []*instance{i}
-	l.after, l.downs, l.formerMaster = 0, 0, ""
+	l.cachedDownAfter, l.sdownUsers, l.formerMaster = 0, 0, ""
 	i.link = l
 	// A peer's hello may name the same host at a newer IP than this link was dialled to.
 	if l.cmd.state != connClosed && l.cmd.ip != i.addr.IP {
@@ -186,14 +186,14 @@ func (c *Core) adopt(i *instance, l *link) {
 	c.allowDialNow(&l.pub)
 }
 
-// discard closes and unschedules a link that has no more users. It may be called twice.
-func (c *Core) discard(l *link) {
+// discardLink closes and unschedules a link that has no more users. It may be called twice.
+func (c *Core) discardLink(l *link) {
 	c.closeLink(l)
-	if !l.gone {
-		c.linked -= l.connections()
-		invariant.That(c.linked >= 0, "S2.10", "the connection count is negative")
+	if !l.isDropped {
+		c.neededConns -= l.connections()
+		invariant.That(c.neededConns >= 0, "S2.10", "the connection count is negative")
 	}
-	c.drop(l)
+	c.unschedule(l)
 }
 
 // setPubSub adds or removes the Pub/Sub connection of l. In a cluster, a PUBLISH reaches every node, so only a few
@@ -201,12 +201,12 @@ func (c *Core) discard(l *link) {
 //
 // Rule: CL-8.
 func (c *Core) setPubSub(l *link, on bool) {
-	if l.dual == on {
+	if l.hasPubSub == on {
 		return
 	}
-	c.linked -= l.connections()
-	l.dual = on
-	c.linked += l.connections()
+	c.neededConns -= l.connections()
+	l.hasPubSub = on
+	c.neededConns += l.connections()
 	if !on {
 		c.closeConn(&l.pub)
 	}
@@ -218,13 +218,13 @@ func (c *Core) setPubSub(l *link, on bool) {
 
 // disconnected reports whether l lacks a connection that it needs. One that is still opening counts as present.
 func (l *link) disconnected() bool {
-	return l.cmd.state == connClosed || l.dual && l.pub.state == connClosed
+	return l.cmd.state == connClosed || l.hasPubSub && l.pub.state == connClosed
 }
 
 // act does the link's timed work. It closes connections before it opens any, so that one step can replace them.
 func (l *link) act(c *Core) {
 	if l.users[0].kind == kindPeer {
-		if c.removeDuplicates(l); l.gone {
+		if c.removeDuplicates(l); l.isDropped {
 			return
 		}
 	}
@@ -232,8 +232,8 @@ func (l *link) act(c *Core) {
 	c.closeStale(l)
 	c.checkPause(l)
 	c.checkHost(l)
-	c.reopen(l, &l.cmd)
-	c.reopen(l, &l.pub)
+	c.dialIfDue(l, &l.cmd)
+	c.dialIfDue(l, &l.pub)
 	if l.pingDue(c) <= c.now.Mono {
 		c.ping(l)
 		c.sendAhead(l)
@@ -246,16 +246,16 @@ func (l *link) due(c *Core) time.Duration {
 
 // linkTable indexes the open connections and the shared links.
 type linkTable struct {
-	conns      map[LinkID]*conn
-	peerLink   map[string]*link // by the peer's run ID (B-121)
-	lastLink   LinkID           // the last ID that was allocated
-	linked     int              // how many connections all links need, open or not
-	unseenTold time.Duration    // when a local dial error was last logged; initially never
-	hostProbes map[LinkID]*link // probe connections, each with the link whose host it tests
+	conns              map[LinkID]*conn
+	peerLink           map[string]*link // by the peer's run ID (B-121)
+	lastLink           LinkID           // the last ID that was allocated
+	neededConns        int              // how many connections all links need, open or not
+	localErrorLoggedAt time.Duration    // when a local dial error was last logged; initially never
+	hostProbes         map[LinkID]*link // probe connections, each with the link whose host it tests
 }
 
 func newLinkTable() linkTable {
-	return linkTable{conns: map[LinkID]*conn{}, peerLink: map[string]*link{}, hostProbes: map[LinkID]*link{}, unseenTold: never}
+	return linkTable{conns: map[LinkID]*conn{}, peerLink: map[string]*link{}, hostProbes: map[LinkID]*link{}, localErrorLoggedAt: never}
 }
 
 // nextLinkID allocates the ID of a new connection.
@@ -280,12 +280,12 @@ func (l *link) noteMasterOffset(offset int64) {
 	}
 }
 
-// countDown counts a user of the link that has entered or left SDOWN.
-func (l *link) countDown(down bool) {
+// countSDown counts a user of the link that has entered or left SDOWN.
+func (l *link) countSDown(down bool) {
 	if down {
-		l.downs++
+		l.sdownUsers++
 	} else {
-		l.downs--
+		l.sdownUsers--
 	}
-	invariant.That(l.downs >= 0 && l.downs <= len(l.users), "B-311", "the down count of a link is out of range")
+	invariant.That(l.sdownUsers >= 0 && l.sdownUsers <= len(l.users), "B-311", "the down count of a link is out of range")
 }

@@ -14,8 +14,8 @@ import (
 //
 // Rule: B-1128, B-1129.
 
-// noteAddresses updates the alias of i after a lookup, and remembers where i is connected.
-func (c *Core) noteAddresses(i *instance) {
+// updateAlias updates the alias of i after a lookup, and remembers where i is connected.
+func (c *Core) updateAlias(i *instance) {
 	i.noteReached()
 	old := i.addr
 	i.addr = old.WithAlias(i.boundName.OtherFamily(old.IP))
@@ -27,7 +27,7 @@ func (c *Core) noteAddresses(i *instance) {
 		c.reindex(i.of, old)
 		c.touchMaster(i.of)
 	case kindReplica:
-		i.of.renumbered = true
+		i.of.replicaIPChanged = true
 		c.touch(i)
 	}
 }
@@ -66,7 +66,7 @@ func (c *Core) alternatives(l *link) []string {
 func (i *instance) isAnotherServer(ip string) bool {
 	runID := i.runID
 	if runID == "" && i.replica != nil {
-		runID = i.replica.identity.member // a switch clears the run ID
+		runID = i.replica.identity.memberRunID // a switch clears the run ID
 	}
 	another := false
 	i.of.eachInstance(func(o *instance) {
@@ -77,7 +77,7 @@ func (i *instance) isAnotherServer(ip string) bool {
 		case runID != "" && o.runID != "":
 			another = another || runID != o.runID
 		case i.kind == kindMaster && o.kind == kindReplica:
-			another = another || o.role != replication.Master || o.replica.followed
+			another = another || o.role != replication.Master || o.replica.hasBeenReplica
 		default:
 			another = another || i.kind != o.kind
 		}
@@ -90,13 +90,13 @@ func (i *instance) isAnotherServer(ip string) bool {
 func (c *Core) prepareDial(cn *conn, timeout time.Duration) (replication.Addr, time.Duration) {
 	l := cn.link
 	addr, s := l.users[0].addr, &l.search
-	cn.alternative = false
+	cn.isAlternativeIP = false
 	if cn.pubsub {
 		return addr, timeout
 	}
 	ip, timeout := s.Attempt(addr.IP, c.alternatives(l), l.refusals > 0, l.rtt, timeout)
 	if ip != addr.IP {
-		cn.alternative = true
+		cn.isAlternativeIP = true
 		addr = replication.Addr{Host: addr.Host, IP: ip, Port: addr.Port}
 	}
 	return addr, timeout
@@ -116,14 +116,14 @@ func (c *Core) endSearch(cn *conn) bool {
 	i, s := l.users[0], &l.search
 	// The host may just have come back on all its IPs. Where clients are given the IP, keep the
 	// one that they are known to reach.
-	if cn.alternative && !c.announceHostnames && s.Recheck(i.addr.IP) {
+	if cn.isAlternativeIP && !c.announceHostnames && s.Recheck(i.addr.IP) {
 		c.closeConn(cn)
 		c.allowDialNow(cn)
 		return false
 	}
 	s.Connected(cn.ip)
-	if cn.alternative {
-		cn.alternative = false
+	if cn.isAlternativeIP {
+		cn.isAlternativeIP = false
 		c.logLine(event.LevelNotice, "Cannot connect to "+replication.Join(i.addr.Host, i.addr.Port)+" at "+i.addr.IP+": using its address "+cn.ip)
 		c.setIP(l, cn.ip)
 		c.closeConn(&l.pub)

@@ -16,7 +16,7 @@ const ownIP, otherIP = "10.0.0.1", "fd00::1"
 func dualStack(t *testing.T, st conf.State) (*wires, *master) {
 	w := newWires(t, st)
 	w.put(Resolved{Host: "db1", IPs: []string{ownIP, otherIP}})
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	return w, w.c.masters[0]
 }
 
@@ -106,17 +106,17 @@ func TestLocalErrorAtAnotherAddress(t *testing.T) {
 // Rule: B-1129.
 func TestBothAddressesOfDualStackNameIdentifyTheMaster(t *testing.T) {
 	w, m := dualStack(t, around(named(), 0, 1))
-	require.Same(t, m, w.c.findMaster(otherIP, 6379))
+	require.Same(t, m, w.c.findMasterByAddr(otherIP, 6379))
 
 	w.put(request(1, "PUBLISH", helloChannel, helloOf(0, 1, otherIP+",6379", 1)))
 	require.EqualValues(t, 1, m.configEpoch)
 	require.Zero(t, m.switched.count)
-	at, foreign := w.c.knowsMasterAs(m.peers[0])
+	at, foreign := w.c.masterAddrForPeer(m.peers[0])
 	require.Equal(t, otherIP, at.IP)
 	require.False(t, foreign)
 
 	w.put(Resolved{Host: "db1", IPs: []string{ownIP, otherIP, "fd00::2"}})
-	require.Nil(t, w.c.findMaster(otherIP, 6379), "three addresses may be several hosts")
+	require.Nil(t, w.c.findMasterByAddr(otherIP, 6379), "three addresses may be several hosts")
 }
 
 // Rule: B-1128, CL-3.
@@ -126,7 +126,7 @@ func TestSeedUsesEveryAddress(t *testing.T) {
 		ResolveHostnames: true,
 		Clusters:         []*conf.Cluster{{Name: "c", Seeds: []conf.Endpoint{seed}, Options: conf.DefaultOptions(1)}},
 	})
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	w.put(Resolved{Host: "db1", IPs: []string{ownIP, otherIP}})
 	var dialled []string
 	for range 2 {

@@ -15,49 +15,49 @@ import (
 // Rule: B-111, C-59.
 func (c *Core) dialDue(cn *conn) time.Duration {
 	l := cn.link
-	isNeeded := !cn.pubsub || l.dual
+	isNeeded := !cn.pubsub || l.hasPubSub
 	if cn.state != connClosed || !isNeeded || l.users[0].addr.Port == 0 {
 		return farAway
 	}
 	// The command connection is enough to notice that a server is back. This halves the dials.
-	if cn.pubsub && l.refusals >= refusalsMin {
+	if cn.pubsub && l.refusals >= minRefusals {
 		return farAway
 	}
-	return cn.triedAt + c.redialGap(cn)
+	return cn.dialedAt + c.redialGap(cn)
 }
 
-// reopen dials cn if that is due. It never waits for DNS: an instance without an IP is skipped until its lookup
+// dialIfDue dials cn if that is due. It never waits for DNS: an instance without an IP is skipped until its lookup
 // returns.
 //
 // Rule: B-111, B-119, R-10, W-25.
-func (c *Core) reopen(l *link, cn *conn) {
+func (c *Core) dialIfDue(l *link, cn *conn) {
 	if c.now.Mono < c.dialDue(cn) {
 		return
 	}
 	// The host name may have moved. This attempt uses the cached IP, and the lookup serves the next attempt.
 	c.refreshName(l)
-	cn.triedAt = c.now.Mono
+	cn.dialedAt = c.now.Mono
 	// A local error, such as a lack of descriptors, may have ended.
 	if !cn.pubsub {
-		c.lookAgain(l)
+		c.clearLocalDialError(l)
 	}
 	addr := l.users[0].addr
-	// triedAt is already set, so a name that does not resolve is retried once per ping period, not in every step.
+	// dialedAt is already set, so a name that does not resolve is retried once per ping period, not in every step.
 	if addr.IP == "" {
 		return
 	}
 	invariant.That(cn.id == 0 && cn.pending.len() == 0, "B-110", "opening a connection that is already open")
-	cn.id, cn.state, cn.sent, cn.answered = c.nextLinkID(), connOpening, 0, false
-	cn.heardAt = c.now.Mono
+	cn.id, cn.state, cn.sent, cn.hasReplied = c.nextLinkID(), connOpening, 0, false
+	cn.lastMessageAt = c.now.Mono
 	c.conns[cn.id] = cn
 	addr, timeout := c.prepareDial(cn, pacing.ConnectTimeout(l.downAfter()))
-	cn.local, cn.ip, cn.nameConfirmed, cn.authError = "", addr.IP, false, ""
+	cn.localIP, cn.ip, cn.nameConfirmed, cn.authError = "", addr.IP, false, ""
 	// Connections to cluster nodes are abortive. Otherwise the kernel could deliver an abandoned TAKEOVER after a
 	// network partition ends, and a replica with old data would become the master (CL-35).
 	ofShard := l.users[0].kind != kindPeer && l.users[0].of.shard != nil
 	c.emitNow(Dial{Link: cn.id, Addr: addr.WithAlias(""), Timeout: timeout, PubSub: cn.pubsub, Abortive: ofShard})
 	// Queue the first commands without waiting for LinkUp, which saves a round trip (B-110).
-	c.greet(l, cn)
+	c.sendGreeting(l, cn)
 	for _, i := range l.users {
 		if i.kind != kindPeer && !cn.pubsub {
 			i.infoPoll.request() // another process may have the address now (R-14, redis #2087)
@@ -66,25 +66,25 @@ func (c *Core) reopen(l *link, cn *conn) {
 	}
 }
 
-// greet sends the first commands of a connection: AUTH, CLIENT SETNAME, and then SUBSCRIBE or PING.
+// sendGreeting sends the first commands of a connection: AUTH, CLIENT SETNAME, and then SUBSCRIBE or PING.
 //
 // Rule: B-113, B-124 (peers have no renames: W-31).
-func (c *Core) greet(l *link, cn *conn) {
+func (c *Core) sendGreeting(l *link, cn *conn) {
 	if auth := c.credentials(l.users[0]); auth != nil {
 		c.sendAuth(l, cn, auth)
 	} else {
 		// Without a password, no successful AUTH would ever end an earlier AUTH problem.
-		c.appease(l, problems.Command, "AUTH", "is no longer sent AUTH")
+		c.resolveProblem(l, problems.Command, "AUTH", "is no longer sent AUTH")
 	}
 	suffix := "-cmd"
 	if cn.pubsub {
 		suffix = "-pubsub"
 	}
-	c.sendNow(cn, pending{is: sendName}, []string{l.word("CLIENT"), "SETNAME", c.clientName(suffix)})
+	c.sendNow(cn, pending{kind: sendSetName}, []string{l.commandName("CLIENT"), "SETNAME", c.clientName(suffix)})
 	if cn.pubsub {
 		// SUBSCRIBE has no tag. Its confirmation arrives as a Hello, not an Answer, so it would stay pending forever
 		// (K-2.1).
-		c.emitNow(&Send{Link: cn.id, Cmds: [][]string{{l.word("SUBSCRIBE"), helloChannel}}})
+		c.emitNow(&Send{Link: cn.id, Cmds: [][]string{{l.commandName("SUBSCRIBE"), helloChannel}}})
 		return
 	}
 	l.lastPing = never
@@ -94,10 +94,10 @@ func (c *Core) greet(l *link, cn *conn) {
 // clientName is the name that this Sentinel gives a connection.
 func (c *Core) clientName(suffix string) string { return "sentinel-" + c.myID[:8] + suffix }
 
-// word returns the name of a command on the instance behind l. rename-command applies to servers, not to peers.
-func (l *link) word(command string) string {
+// commandName returns the name of a command on the instance behind l. rename-command applies to servers, not to peers.
+func (l *link) commandName(command string) string {
 	if i := l.users[0]; i.kind != kindPeer {
-		return i.of.rename(command)
+		return i.of.commandName(command)
 	}
 	return command
 }
@@ -118,7 +118,7 @@ func (c *Core) credentials(i *instance) []string {
 		}
 	}
 	m := i.of
-	password := c.general.ServerLogin(m.configuredName(), &m.options).Password.Reveal()
+	password := c.globalConf.ServerLogin(m.configuredName(), &m.options).Password.Reveal()
 	switch {
 	case password == "" && m.options.AuthPass == nil: // an auth-pass that is set but empty is sent
 		return nil
@@ -139,11 +139,11 @@ func (c *Core) linkUp(in LinkUp) {
 		return
 	}
 	l := cn.link
-	cn.state, cn.local, cn.upAt = connUp, in.Local, c.now.Mono
+	cn.state, cn.localIP, cn.upAt = connUp, in.Local, c.now.Mono
 	c.noteOwnIP(in.Local)
 	if cn.pubsub {
 		// The idle timeout starts now, so that a slow connect does not make the connection stale (B-117).
-		cn.heardAt = c.now.Mono
+		cn.lastMessageAt = c.now.Mono
 		c.touch(l)
 		return
 	}
@@ -154,12 +154,12 @@ func (c *Core) linkUp(in LinkUp) {
 	l.reach.Reset(c.now.Mono)
 	l.failure.RecordConnected()
 	c.resolveAgain(l.users[0]) // another server may have taken over the IP that was dialled
-	c.staggerTurns(l)
+	c.staggerPeriodicCommands(l)
 	c.touch(l) // the connection can now become stale, and the next PING has moved
 	if l.users[0].kind == kindPeer {
 		// Request the run ID first. Replies arrive in order, so the sender of every later reply is known (E-6).
-		c.askIdentity(l)
-		c.sendNow(cn, pending{is: sendKindQuestion, inst: l.users[0]}, []string{"INFO", "server"})
+		c.requestIdentity(l)
+		c.sendNow(cn, pending{kind: sendPeerInfo, inst: l.users[0]}, []string{"INFO", "server"})
 	}
 	for _, i := range l.users {
 		i.requestHello() // announce the configuration without waiting for the publish period (E-3)
@@ -184,26 +184,26 @@ func (c *Core) linkDown(in LinkDown) {
 	}
 	cn := c.conns[in.Link]
 	if cn == nil {
-		if rc := c.calls[in.Link]; rc != nil {
-			c.callFailed(rc, problems.PrintableReason(in.Reason))
+		if rc := c.seedConns[in.Link]; rc != nil {
+			c.failSeedQuery(rc, problems.PrintableReason(in.Reason))
 			return
 		}
-		c.guideDown(in.Link)
+		c.handleServerProbeClosed(in.Link)
 		return
 	}
 	l := cn.link
 	failedDial := !cn.pubsub && cn.state == connOpening
 	// Only the instance's own IP shows what is wrong with it (B-1128).
-	if cn.alternative {
+	if cn.isAlternativeIP {
 		in.Ours = in.Ours && l.search.LocalError
 	} else {
 		// Both need the connection's state, which is reset below.
-		c.hearEnd(cn, in)
+		c.logConnectionEnd(cn, in)
 		c.recordConnectionEnd(cn, in)
 	}
 	c.noteConnectionClosed(cn)
-	c.forget(cn)
-	if !cn.pubsub && !cn.alternative {
+	c.releaseConn(cn)
+	if !cn.pubsub && !cn.isAlternativeIP {
 		c.countRefusal(l, in.Refused)
 	}
 	// A local lack of descriptors or memory is no sign that the instance is down.
@@ -211,8 +211,8 @@ func (c *Core) linkDown(in LinkDown) {
 		c.recordLocalDialError(l, cn, in.Reason)
 	}
 	// Only an attempt that fails immediately causes an event.
-	if cn.triedAt == c.now.Mono && in.Reason != "" {
-		c.linkTrouble(l, cn, in.Reason)
+	if cn.dialedAt == c.now.Mono && in.Reason != "" {
+		c.emitDialFailure(l, cn, in.Reason)
 	}
 	if failedDial {
 		c.tryNextAddress(l, in.Ours)
@@ -239,23 +239,23 @@ func (c *Core) helloFromLink(in Hello) {
 		return
 	}
 	if in.Failed {
-		c.hearSubscription(cn, &in)
+		c.logSubscribeResult(cn, &in)
 		// As in Redis Sentinel, the instance appears disconnected for as long as it rejects SUBSCRIBE (B-115).
 		c.closeConn(cn)
 		return
 	}
-	cn.heardAt = c.now.Mono
+	cn.lastMessageAt = c.now.Mono
 	if in.Payload == nil {
-		c.hearSubscription(cn, &in)
+		c.logSubscribeResult(cn, &in)
 	} else {
 		c.receiveHello(in.Payload, cn.link.users[0], false)
 	}
 }
 
-// linkTrouble emits the event for a connection attempt that failed immediately.
+// emitDialFailure emits the event for a connection attempt that failed immediately.
 //
 // Rule: behaviour.md 9.2, -cmd-link-reconnection.
-func (c *Core) linkTrouble(l *link, cn *conn, reason string) {
+func (c *Core) emitDialFailure(l *link, cn *conn, reason string) {
 	t := event.CmdLinkReconnection
 	if cn.pubsub {
 		t = event.PubsubLinkReconnection
@@ -269,8 +269,8 @@ func (c *Core) closeLink(l *link) {
 	c.closeConn(&l.pub)
 }
 
-// renewLink closes both connections and has them redialled in this step.
-func (c *Core) renewLink(l *link) {
+// reconnectLink closes both connections and has them redialled in this step.
+func (c *Core) reconnectLink(l *link) {
 	c.closeLink(l)
 	c.allowDialNow(&l.cmd)
 	c.allowDialNow(&l.pub)
@@ -278,7 +278,7 @@ func (c *Core) renewLink(l *link) {
 
 // allowDialNow makes a dial due now, however recent the last attempt is, by backdating that attempt.
 func (c *Core) allowDialNow(cn *conn) {
-	cn.triedAt = min(cn.triedAt, c.now.Mono-c.params.PingPeriod)
+	cn.dialedAt = min(cn.dialedAt, c.now.Mono-c.params.PingPeriod)
 	c.touch(cn.link)
 }
 
@@ -293,61 +293,61 @@ func (c *Core) closeConn(cn *conn) {
 	} else {
 		c.emit(Hangup{Link: cn.id})
 	}
-	c.forget(cn)
+	c.releaseConn(cn)
 	c.touch(cn.link)
 }
 
-// renewSilentLink reconnects to an instance that has just timed out, without the minimum age that closeStale requires.
+// reconnectTimedOutLink reconnects to an instance that has just timed out, without the minimum age that closeStale requires.
 // After a network partition, TCP can take seconds to retransmit on an old connection, whereas a new one is attempted
 // every second. The first attempt is immediate, so that a process that was only suspended can reply as soon as it
 // resumes, possibly before it is failed over.
 //
 // Rule: B-116 (except its 15 s), E-34.
-func (c *Core) renewSilentLink(i *instance) {
+func (c *Core) reconnectTimedOutLink(i *instance) {
 	l := i.link
-	if l.cmd.state != connUp || !l.waits {
+	if l.cmd.state != connUp || !l.isPingPending {
 		return
 	}
 	stillReplies := c.now.Mono-l.lastReply <= i.of.downAfter/2 // with errors, so the connection works
-	justDialled := c.now.Mono-l.cmd.triedAt < tickEvery
+	justDialled := c.now.Mono-l.cmd.dialedAt < tickPeriod
 	if stillReplies || justDialled {
 		return
 	}
-	c.renewLink(l)
+	c.reconnectLink(l)
 }
 
-// renewCommands replaces the command connection of l, when that is stuck in a transaction or behind a blocked command.
+// replaceCommandConn replaces the command connection of l, when that is stuck in a transaction or behind a blocked command.
 // It dials before it returns, so that the caller can send on the new connection. An immediate dial is allowed once per
 // ping period, because a server that blocks every connection would otherwise cause a reconnect loop. The connection may
 // therefore still be closed afterwards (B-111).
-func (c *Core) renewCommands(l *link) {
+func (c *Core) replaceCommandConn(l *link) {
 	c.closeConn(&l.cmd)
 	if c.now.Mono-l.renewedAt >= c.params.PingPeriod {
 		l.renewedAt = c.now.Mono
 		c.allowDialNow(&l.cmd)
 	}
-	c.reopen(l, &l.cmd)
+	c.dialIfDue(l, &l.cmd)
 }
 
-// forget resets a connection that has ended, and notifies the senders of pending commands that no reply will come.
-func (c *Core) forget(cn *conn) {
+// releaseConn resets a connection that has ended, and notifies the senders of pending commands that no reply will come.
+func (c *Core) releaseConn(cn *conn) {
 	invariant.That(c.conns[cn.id] == cn, "B-110", "closing a connection that is not open")
 	delete(c.conns, cn.id)
 	for _, p := range cn.pending.all() {
-		if p.is == sendDelivery {
+		if p.kind == sendDelivery {
 			c.endDelivery(p.delivery)
 		}
 		// An instance that has moved to another link has restarted its requests there.
 		if p.inst == nil || p.inst.link != cn.link {
 			continue
 		}
-		switch p.is {
+		switch p.kind {
 		case sendInfo:
 			p.inst.infoLost()
 		case sendHello:
 			// The hello may not have arrived, and a duplicate is harmless.
-			p.inst.helloLost()
-		case sendAsk:
+			p.inst.retryLostHello()
+		case sendIsMasterDown:
 			// The peer's time to vote restarts with the request on the next connection (E-33).
 			p.inst.peer.peerOpinion.queryLost()
 		}
@@ -356,7 +356,7 @@ func (c *Core) forget(cn *conn) {
 		c.admission.freeRoom()
 	}
 	cn.pending.clear()
-	cn.id, cn.state, cn.local, cn.ping = 0, connClosed, "", nil
+	cn.id, cn.state, cn.localIP, cn.ping = 0, connClosed, "", nil
 }
 
 // closeStale closes connections that have received nothing for too long. TCP may not report that they are broken.
@@ -375,27 +375,27 @@ func (c *Core) closeStale(l *link) {
 // cmdStaleDue returns when the command connection is stale: it has reached a minimum age, and a PING has had no reply
 // for half of down-after.
 func (l *link) cmdStaleDue(c *Core) time.Duration {
-	if l.cmd.state != connUp || !l.waits || l.awaitsVerdict() {
+	if l.cmd.state != connUp || !l.isPingPending || l.awaitsVerdict() {
 		return farAway
 	}
 	// Half of down-after leaves time to try a second connection before SDOWN.
 	half, minAge := l.downAfter()/2, c.params.MinLinkReconnectPeriod
-	if l.denied && c.credentials(l.users[0]) != nil { // a new connection repeats AUTH, which may succeed by now
+	if l.needsAuth && c.credentials(l.users[0]) != nil { // a new connection repeats AUTH, which may succeed by now
 		half = 0
-		if c.loginFromFile(l.users[0]) { // either side may reload its file at any moment (C-160)
+		if c.usesPasswordFile(l.users[0]) { // either side may reload its file at any moment (C-160)
 			minAge = c.params.PingPeriod
 		}
 	}
-	return max(l.cmd.triedAt+minAge, l.pendingSince+half, l.lastReply+half) + 1
+	return max(l.cmd.dialedAt+minAge, l.pendingSince+half, l.lastReply+half) + 1
 }
 
 // pubStaleDue returns when the Pub/Sub connection is stale. This Sentinel's own hellos arrive on it in every publish
 // period, so three periods without a message suggest that it is broken.
 func (l *link) pubStaleDue(c *Core) time.Duration {
-	if !l.dual || l.pub.state != connUp {
+	if !l.hasPubSub || l.pub.state != connUp {
 		return farAway
 	}
-	return max(l.pub.triedAt+c.params.MinLinkReconnectPeriod, l.pub.heardAt+3*c.params.PublishPeriod) + 1
+	return max(l.pub.dialedAt+c.params.MinLinkReconnectPeriod, l.pub.lastMessageAt+3*c.params.PublishPeriod) + 1
 }
 
 // recordLocalDialError records that a local lack of descriptors, ports or memory prevented a connection attempt. That
@@ -405,22 +405,22 @@ func (l *link) pubStaleDue(c *Core) time.Duration {
 // Rule: B-310.
 // Departs: ADR 0002.
 func (c *Core) recordLocalDialError(l *link, cn *conn, reason string) {
-	l.unseen = l.unseen || !cn.pubsub
-	if c.unseenTold != never && c.now.Mono-c.unseenTold < time.Minute {
+	l.hasLocalDialError = l.hasLocalDialError || !cn.pubsub
+	if c.localErrorLoggedAt != never && c.now.Mono-c.localErrorLoggedAt < time.Minute {
 		return
 	}
-	c.unseenTold = c.now.Mono
+	c.localErrorLoggedAt = c.now.Mono
 	c.warnNow(fmt.Sprintf("Cannot open a connection to %s because of a local error: %s. This does not count as a failure of the instance", l.users[0].describe(c), reason))
 }
 
-// lookAgain resumes failure detection before the attempt that follows a local dial error. Silence counts from now,
+// clearLocalDialError resumes failure detection before the attempt that follows a local dial error. Silence counts from now,
 // because the instance had no chance to reply. An instance that is already SDOWN keeps its clock.
-func (c *Core) lookAgain(l *link) {
-	if !l.unseen {
+func (c *Core) clearLocalDialError(l *link) {
+	if !l.hasLocalDialError {
 		return
 	}
-	l.unseen = false
-	if l.downs == 0 {
-		l.waits, l.pendingSince, l.pendingStall = true, c.now.Mono, c.stalled
+	l.hasLocalDialError = false
+	if l.sdownUsers == 0 {
+		l.isPingPending, l.pendingSince, l.pendingStall = true, c.now.Mono, c.totalStallTime
 	}
 }

@@ -12,21 +12,21 @@ import (
 	"gosentinel/sentinel/internal/problems"
 )
 
-// complain logs a problem of the instance behind l, unless the same topic and key were logged recently.
+// reportProblem logs a problem of the instance behind l, unless the same topic and key were logged recently.
 //
 // Rule: W-32.
-func (c *Core) complain(l *link, topic problems.Topic, key, format string, args ...any) {
-	if l.complaints.Begin(c.now.Mono, topic, key) {
+func (c *Core) reportProblem(l *link, topic problems.Topic, key, format string, args ...any) {
+	if l.openProblems.Begin(c.now.Mono, topic, key) {
 		c.logProblem(l, fmt.Sprintf(format, args...))
 	}
 }
 
-// appease ends a problem, and logs that only if the problem itself was logged.
-func (c *Core) appease(l *link, topic problems.Topic, key, text string) {
-	if len(l.complaints) == 0 {
+// resolveProblem ends a problem, and logs that only if the problem itself was logged.
+func (c *Core) resolveProblem(l *link, topic problems.Topic, key, text string) {
+	if len(l.openProblems) == 0 {
 		return
 	}
-	if lasted, wasLogged := l.complaints.End(c.now.Mono, topic, key); wasLogged {
+	if lasted, wasLogged := l.openProblems.End(c.now.Mono, topic, key); wasLogged {
 		c.logProblem(l, problems.Resolved(text, lasted))
 	}
 }
@@ -45,69 +45,69 @@ func (k sendKind) command() string {
 	switch k {
 	case sendPing:
 		return "PING"
-	case sendInfo, sendKindQuestion:
+	case sendInfo, sendPeerInfo:
 		return "INFO"
 	case sendHello:
 		return "PUBLISH"
-	case sendAsk, sendIdentity, sendListQuestion:
+	case sendIsMasterDown, sendIdentity, sendDiscoveryQuery:
 		return "SENTINEL"
 	case sendAuth:
 		return "AUTH"
-	case sendName:
+	case sendSetName:
 		return "CLIENT"
 	}
 	return ""
 }
 
-// hearWords logs an error reply, or the end of earlier problems after a successful reply. It sees every reply on cn. An
+// logReplyProblems logs an error reply, or the end of earlier problems after a successful reply. It sees every reply on cn. An
 // instance that replies with errors appears to be down, and only this log shows why.
 //
 // Rule: B-931, W-32.
-func (c *Core) hearWords(cn *conn, k sendKind, v *resp.Value) {
+func (c *Core) logReplyProblems(cn *conn, k sendKind, v *resp.Value) {
 	l := cn.link
-	cn.answered, cn.cutOff = true, 0
+	cn.hasReplied, cn.earlyEnds = true, 0
 	if v.Kind != resp.Error {
-		if len(l.complaints) > 0 {
+		if len(l.openProblems) > 0 {
 			isPong := k == sendPing && v.Kind == resp.Simple && strings.HasPrefix(v.Str, "PONG")
-			c.logProblem(l, connerr.NoteSuccess(l.complaints, c.now.Mono, cn.topic(), k.command(), isPong)...)
+			c.logProblem(l, connerr.NoteSuccess(l.openProblems, c.now.Mono, cn.topic(), k.command(), isPong)...)
 		}
 		return
 	}
 	if command := k.command(); command != "" {
-		c.refused(cn, command, v.Str)
+		c.logErrorReply(cn, command, v.Str)
 	}
 }
 
-// refused logs an error reply to a command.
-func (c *Core) refused(cn *conn, command, text string) {
+// logErrorReply logs an error reply to a command.
+func (c *Core) logErrorReply(cn *conn, command, text string) {
 	l := cn.link
-	c.logProblem(l, c.errorReply(l, command, text).Note(&l.complaints, c.now.Mono, cn.topic()))
+	c.logProblem(l, c.errorReply(l, command, text).Note(&l.openProblems, c.now.Mono, cn.topic()))
 }
 
 func (c *Core) errorReply(l *link, command, text string) connerr.ErrorReply {
-	return connerr.ErrorReply{Command: command, Raw: text, Printable: c.words(l, text)}
+	return connerr.ErrorReply{Command: command, Raw: text, Printable: c.printableError(l, text)}
 }
 
-// hearSubscription is the equivalent of hearWords for the reply to SUBSCRIBE.
-func (c *Core) hearSubscription(cn *conn, in *Hello) {
-	cn.answered, cn.cutOff = true, 0
+// logSubscribeResult is the equivalent of logReplyProblems for the reply to SUBSCRIBE.
+func (c *Core) logSubscribeResult(cn *conn, in *Hello) {
+	cn.hasReplied, cn.earlyEnds = true, 0
 	switch {
 	case !in.Failed:
-		c.logProblem(cn.link, connerr.NoteSuccess(cn.link.complaints, c.now.Mono, cn.topic(), "SUBSCRIBE", false)...)
+		c.logProblem(cn.link, connerr.NoteSuccess(cn.link.openProblems, c.now.Mono, cn.topic(), "SUBSCRIBE", false)...)
 	case len(in.Payload) > 0:
-		c.refused(cn, "SUBSCRIBE", string(in.Payload))
+		c.logErrorReply(cn, "SUBSCRIBE", string(in.Payload))
 	}
 }
 
-// hearEnd logs why a connection has ended, if that points to a lasting problem.
-func (c *Core) hearEnd(cn *conn, in LinkDown) {
-	c.logProblem(cn.link, cn.describeEnd(in).Note(&cn.link.complaints, c.now.Mono, cn.topic(), &cn.cutOff))
+// logConnectionEnd logs why a connection has ended, if that points to a lasting problem.
+func (c *Core) logConnectionEnd(cn *conn, in LinkDown) {
+	c.logProblem(cn.link, cn.describeEnd(in).Note(&cn.link.openProblems, c.now.Mono, cn.topic(), &cn.earlyEnds))
 }
 
 func (cn *conn) describeEnd(in LinkDown) connerr.End {
 	return connerr.End{
 		Reason: in.Reason, IsLocal: in.Ours, IsRefused: in.Refused,
-		WasOpening: cn.state == connOpening, WasUnanswered: cn.state == connUp && !cn.answered,
+		WasOpening: cn.state == connOpening, WasUnanswered: cn.state == connUp && !cn.hasReplied,
 	}
 }
 
@@ -119,15 +119,15 @@ func (cn *conn) topic() problems.Topic {
 	return problems.Connect
 }
 
-// words returns an error reply of the instance behind l in a form that is safe to log: short, printable and without the
+// printableError returns an error reply of the instance behind l in a form that is safe to log: short, printable and without the
 // password.
-func (c *Core) words(l *link, text string) string {
+func (c *Core) printableError(l *link, text string) string {
 	return problems.PrintableError(text, c.credentials(l.users[0]))
 }
 
 // neverReplied reports whether l has had no valid PING reply. Its lastOK is then the time at which
 // monitoring began, and must not be presented as that of a reply.
-func (l *link) neverReplied() bool { return l.wellAt == 0 }
+func (l *link) neverReplied() bool { return l.lastValidReply == 0 }
 
 // unresponsiveFor returns the time since the last reply on l, or 0 unless a connection attempt
 // has failed or a PING is overdue. It is for display and has no effect on failure detection.
@@ -141,17 +141,17 @@ func (c *Core) unresponsiveFor(l *link) time.Duration {
 	}
 	// An error reply leaves the PING pending, and the next PING follows a period later.
 	pendingSince := max(l.silentSince(c), l.errorReplyAt+c.params.PingPeriod)
-	isOverdue := l.waits && pendingSince < c.now.Mono-allowed
+	isOverdue := l.isPingPending && pendingSince < c.now.Mono-allowed
 	if !l.failure.IsUnresponsive() && !isOverdue {
 		return 0
 	}
-	return max(time.Millisecond, c.now.Mono-max(cmp.Or(l.wellAt, l.lastOK), l.errorReplyAt))
+	return max(time.Millisecond, c.now.Mono-max(cmp.Or(l.lastValidReply, l.lastOK), l.errorReplyAt))
 }
 
 // recordConnectionEnd records why a command connection failed. The end of one that has had a reply
 // says nothing: either that reply was the error, or the next attempt shows whether there is one.
 func (c *Core) recordConnectionEnd(cn *conn, in LinkDown) {
-	if cn.pubsub || cn.answered || in.Reason == "" {
+	if cn.pubsub || cn.hasReplied || in.Reason == "" {
 		return
 	}
 	l := cn.link

@@ -71,7 +71,7 @@ func TestErrorsOfInstancesAreTold(t *testing.T) {
 			pass := conf.NewSecret("pw")
 			boot.Masters[0].AuthPass = &pass
 			w := newWires(t, down(boot, time.Second))
-			w.pass(tickEvery)
+			w.pass(tickPeriod)
 			w.up(26379, false)
 			if tc.port == 26379 {
 				w.pass(900 * time.Millisecond)
@@ -90,8 +90,8 @@ func TestErrorsOfInstancesAreTold(t *testing.T) {
 			require.True(t, ok)
 			say := func(v resp.Value) []string {
 				w.c.now = w.now
-				w.c.hearWords(cn, sent.is, &v)
-				return logged(w.c.finish())
+				w.c.logReplyProblems(cn, sent.kind, &v)
+				return logged(w.c.finishStep())
 			}
 			require.Equal(t, []string{subject + tc.want}, say(resp.Err(tc.is)))
 			w.advance(59 * time.Second)
@@ -109,7 +109,7 @@ func TestErrorsOfInstancesAreTold(t *testing.T) {
 // Rule: W-32, B-115.
 func TestARefusedSubscriptionIsTold(t *testing.T) {
 	w := newWires(t, watched("mm", "10.0.0.1", 6379, 2))
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	w.up(6379, true)
 	subject := "master mm 10.0.0.1 6379 "
 	require.Equal(t, []string{subject + "replies to SUBSCRIBE with an error: NOPERM x"},
@@ -140,7 +140,7 @@ func TestConnectionsThatEndAreTold(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			w := newWires(t, watched("mm", "10.0.0.1", 6379, 2))
-			w.pass(tickEvery)
+			w.pass(tickPeriod)
 			markServersReached(w.c)
 			var lines []string
 			for k := range tc.times {
@@ -174,7 +174,7 @@ func TestConnectionsThatEndAreTold(t *testing.T) {
 // Rule: W-32, R-19.
 func TestHellosThatCannotBeUsedAreTold(t *testing.T) {
 	w := newWires(t, watched("mm", "10.0.0.1", 6379, 2))
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	w.up(6379, true)
 	hear := func(payload string) []string {
 		return logged(w.step(Hello{Link: w.to(6379, true), Payload: []byte(payload)}))
@@ -208,11 +208,11 @@ func TestComplaintsAreBounded(t *testing.T) {
 	}
 	junk(1000)
 	require.Equal(t, problems.MaxTracked, lines)
-	require.Len(t, m.link.complaints, problems.MaxTracked)
+	require.Len(t, m.link.openProblems, problems.MaxTracked)
 	r.wait(time.Minute)
 	junk(2000)
 	require.Equal(t, 2*problems.MaxTracked, lines)
-	require.Len(t, m.link.complaints, problems.MaxTracked)
+	require.Len(t, m.link.openProblems, problems.MaxTracked)
 }
 
 // A server whose INFO has no role is shown as a slave, as in Redis Sentinel. No replica is pointed to it, it does not
@@ -221,7 +221,7 @@ func TestComplaintsAreBounded(t *testing.T) {
 // Rule: B-520, B-522, B-311, B-931.
 func TestInfoWithoutARoleIsNoMaster(t *testing.T) {
 	w := newWires(t, around(watched("mm", "10.0.0.1", 6379, 2), 1, 0))
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	w.up(6379, false)
 	w.up(7000, false)
 	m := w.c.byName["mm"]
@@ -240,8 +240,8 @@ func TestInfoWithoutARoleIsNoMaster(t *testing.T) {
 	}, info(7000, "# Nothing\r\n"))
 	_, fields := pairs(t, w.ask("SENTINEL", "MASTER", "mm"))
 	require.Equal(t, "slave", fields["role-reported"])
-	require.False(t, w.c.looksSane(m))
-	require.False(t, m.replicas[0].stray())
+	require.False(t, w.c.isHealthyMaster(m))
+	require.False(t, m.replicas[0].isStray())
 	for range 80 {
 		w.pass(time.Second)
 		w.pong(6379)

@@ -20,18 +20,18 @@ type nameUsers struct {
 	waiting ordered.Map[string, *peer]
 }
 
-// address builds an address from the cached lookups, so that the core never waits for DNS. It reports false for an
+// addressOrLookup builds an address from the cached lookups, so that the core never waits for DNS. It reports false for an
 // invalid port or host, and for a host name while resolve-hostnames is off. For an unresolved name it starts a lookup
 // and returns an address without an IP.
 //
 // Rule: B-1120, R-10, R-3.
-func (c *Core) address(host string, port int) (replication.Addr, bool) {
+func (c *Core) addressOrLookup(host string, port int) (replication.Addr, bool) {
 	return c.addressBy(host, port, c.ipOrStartLookup)
 }
 
-// addressAsKnown is like address, but neither caches the name nor starts a lookup. It is for addresses that are only
+// cachedAddress is like address, but neither caches the name nor starts a lookup. It is for addresses that are only
 // compared with known ones.
-func (c *Core) addressAsKnown(host string, port int) (replication.Addr, bool) {
+func (c *Core) cachedAddress(host string, port int) (replication.Addr, bool) {
 	return c.addressBy(host, port, c.names.IP)
 }
 
@@ -55,14 +55,14 @@ func (c *Core) ipOrStartLookup(host string) string {
 		return ""
 	}
 	if len(n.IPs) == 0 {
-		c.askAgain(host, n)
+		c.resolveIfOld(host, n)
 		return ""
 	}
 	return n.IPs[0]
 }
 
-// askAgain starts a lookup, at most once per ping period, so that retries do not flood the name server.
-func (c *Core) askAgain(host string, n *names.Entry[nameUsers]) {
+// resolveIfOld starts a lookup, at most once per ping period, so that retries do not flood the name server.
+func (c *Core) resolveIfOld(host string, n *names.Entry[nameUsers]) {
 	if n.IsOlderThan(c.now.Mono, c.params.PingPeriod) {
 		c.resolve(host, n)
 	}
@@ -86,7 +86,7 @@ func (c *Core) refreshName(l *link) {
 	}
 	ip := c.ipOrStartLookup(host)
 	if ip != "" && l.cmd.state != connUp {
-		c.renumber(l, c.names.Complete(l.users[0].addr).IP)
+		c.reconnectAtIP(l, c.names.Complete(l.users[0].addr).IP)
 	}
 	c.renewLookup(host)
 }
@@ -96,14 +96,14 @@ func (c *Core) refreshName(l *link) {
 // Rule: R-10.
 func (c *Core) renewLookup(host string) {
 	if n := c.names.Find(host); n != nil {
-		c.askAgain(host, n)
+		c.resolveIfOld(host, n)
 	}
 }
 
-// resolved applies the result of a lookup, and resumes the work that waited for it.
+// handleResolved applies the result of a lookup, and resumes the work that waited for it.
 //
 // Rule: R-10, B-1125.
-func (c *Core) resolved(in Resolved) {
+func (c *Core) handleResolved(in Resolved) {
 	n := c.names.Find(in.Host)
 	// A failed lookup keeps the last IPs: a DNS outage must not make an instance unreachable.
 	// While all instances are connected, only the first failure is logged.
@@ -113,21 +113,21 @@ func (c *Core) resolved(in Resolved) {
 	if n != nil {
 		c.settingNameResolved(n)
 		n.FinishLookup(c.now.Mono, in.IPs)
-		if !n.Failed && !n.Users.partialAnswer(in.IPs) {
+		if !n.Failed && !n.Users.isPartialResult(in.IPs) {
 			c.applyIPs(n, in.IPs)
 		}
 	}
-	c.monitorResolved(in)
+	c.resumePendingMonitors(in)
 	if n == nil {
 		return
 	}
 	// This follows applyIPs, so that the addresses that peers announced are compared with the current IP.
-	c.hearAgain(n)
+	c.resumeHellosAfterLookup(n)
 	if n.TakeRepeat() {
 		c.resolve(in.Host, n)
 	}
 	for _, i := range n.Users.instances {
-		c.nameChecked(i)
+		c.resumeAfterLookup(i)
 	}
 }
 
@@ -146,7 +146,7 @@ func (c *Core) bindName(i *instance) {
 	}
 	if n := c.names.Find(i.addr.Host); n != nil {
 		c.names.Pin(n)
-		i.boundName, i.bearsAt = n, len(n.Users.instances)
+		i.boundName, i.boundNameIndex = n, len(n.Users.instances)
 		n.Users.instances = append(n.Users.instances, i)
 	}
 }
@@ -158,10 +158,10 @@ func (c *Core) unbindName(i *instance) {
 	if n == nil {
 		return
 	}
-	invariant.That(n.Users.instances[i.bearsAt] == i, "R-10", "%s is indexed under another instance's host name entry", i.name)
+	invariant.That(n.Users.instances[i.boundNameIndex] == i, "R-10", "%s is indexed under another instance's host name entry", i.name)
 	last := len(n.Users.instances) - 1
 	moved := n.Users.instances[last]
-	n.Users.instances[i.bearsAt], moved.bearsAt = moved, i.bearsAt
+	n.Users.instances[i.boundNameIndex], moved.boundNameIndex = moved, i.boundNameIndex
 	n.Users.instances[last] = nil
 	n.Users.instances = n.Users.instances[:last]
 	i.boundName = nil
@@ -176,7 +176,7 @@ func (c *Core) applyIPs(n *names.Entry[nameUsers], ips []string) {
 	instances := slices.Clone(n.Users.instances) // merging may remove some
 	for _, i := range instances {
 		c.followName(i, n, ips)
-		c.noteAddresses(i)
+		c.updateAlias(i)
 	}
 	for _, i := range instances {
 		c.mergeReplicas(i.of)
@@ -186,14 +186,14 @@ func (c *Core) applyIPs(n *names.Entry[nameUsers], ips []string) {
 	}
 }
 
-// renumber moves the instances behind l to ip, and reconnects immediately.
-func (c *Core) renumber(l *link, ip string) {
+// reconnectAtIP moves the instances behind l to ip, and reconnects immediately.
+func (c *Core) reconnectAtIP(l *link, ip string) {
 	if l.users[0].addr.IP == ip {
 		return
 	}
 	c.setIP(l, ip)
 	l.search = names.Search{}
-	c.renewLink(l) // attempts at the old IP say nothing about the new one
+	c.reconnectLink(l) // attempts at the old IP say nothing about the new one
 }
 
 // setIP changes the IP of the instances behind l, and leaves the connections open.
@@ -212,14 +212,14 @@ func (c *Core) setIP(l *link, ip string) {
 			c.touchMaster(i.of) // this changes which replicas count as following the master
 		case kindReplica:
 			c.renameReplica(i)
-			i.of.renumbered = true
+			i.of.replicaIPChanged = true
 		}
 		c.touch(i)
 		i.of.invalidateSaved()
 		if old.IP != "" && c.endpoint(old) != c.endpoint(i.addr) {
 			// Only a move causes a write. The first IP of a name does not, because a Sentinel that starts with a run ID
 			// must not write its file (C-47).
-			c.change()
+			c.markChanged()
 		}
 	}
 }
@@ -230,10 +230,10 @@ func (c *Core) setIP(l *link, ip string) {
 //
 // Rule: R-10, B-102, B-101.
 func (c *Core) mergeReplicas(m *master) {
-	if !m.renumbered {
+	if !m.replicaIPChanged {
 		return
 	}
-	m.renumbered = false
+	m.replicaIPChanged = false
 	for k := 0; k < len(m.replicas); k++ {
 		keep := m.replicas[k]
 		if !isLiteral(keep.addr.Host) {
@@ -276,7 +276,7 @@ type endpointText struct {
 	port int
 }
 
-// text returns a with the host that is announced: its name with announce-hostnames, and otherwise its IP if known.
-func (c *Core) text(a replication.Addr) endpointText {
+// announcedEndpoint returns a with the host that is announced: its name with announce-hostnames, and otherwise its IP if known.
+func (c *Core) announcedEndpoint(a replication.Addr) endpointText {
 	return endpointText{a.Shown(c.announceHostnames), a.Port}
 }

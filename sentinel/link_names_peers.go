@@ -16,7 +16,7 @@ import (
 
 // serverIPs returns the IPs that this Sentinel shares, by lower-case host name.
 func (c *Core) serverIPs(m *master) map[string]string {
-	if m.ofCluster() || !c.resolveHostnames {
+	if m.belongsToCluster() || !c.resolveHostnames {
 		return nil
 	}
 	// In other groups, replicas are not given an IP in place of a name, so no peer needs the IPs.

@@ -25,7 +25,7 @@ const slowLookup = 200 * time.Millisecond
 // mayFollowIPs reports whether the Sentinels may give m's replicas an IP instead of a name. Other
 // groups get what they would get from Redis Sentinel.
 func (m *master) mayFollowIPs() bool {
-	return !m.ofCluster() && (m.hasSupervisedServer() || m.wantsSync())
+	return !m.belongsToCluster() && (m.hasSupervisedServer() || m.wantsSync())
 }
 
 // hasServiceIP reports whether a is the address of a Kubernetes Service, whose IP outlives its pod.
@@ -61,7 +61,7 @@ func (c *Core) replicaofHost(i *instance, to replication.Addr) string {
 		return shown
 	}
 	// FAILOVER has connected the old master by name, and writes may be waiting for that link.
-	if i.kind == kindMaster && m.failover.handing.step == stepFailover {
+	if i.kind == kindMaster && m.failover.switchoverProgress.step == stepFailover {
 		return shown
 	}
 	if c.dnsFails(m) {
@@ -104,11 +104,11 @@ func (r *replica) followsDeadIP() bool {
 		return false
 	}
 	// A Sentinel that knows only a loopback IP of the master cannot know which other IP is right.
-	if r.followsAddr(m.addr) || m.followedBy(r) != nil || r.likelyRoute(m.addr) == "" {
+	if r.followsAddr(m.addr) || m.sourceReplicaOf(r) != nil || r.likelyRoute(m.addr) == "" {
 		return false
 	}
 	// Both ends can report a link to a withdrawn IP as up until repl-timeout.
-	if r.followsFormerIP() && m.serves(r) {
+	if r.followsFormerIP() && m.confirmsReplica(r) {
 		return true
 	}
 	return !in.LinkUp && !in.Syncing
@@ -144,7 +144,7 @@ func (c *Core) considerFollowingByIP(m *master, r *replica) {
 	if m.boundName == nil || !m.mayFollowIPs() {
 		return
 	}
-	justRepointed := c.now.Mono-r.demotedAt < demoteAgain // its INFO may not show the last SLAVEOF yet
+	justRepointed := c.now.Mono-r.demotedAt < repointInterval // its INFO may not show the last SLAVEOF yet
 	if justRepointed || !c.needsMasterIP(m, r) {
 		return
 	}
@@ -156,7 +156,7 @@ func (c *Core) considerFollowingByIP(m *master, r *replica) {
 	r.noteRepointed(c.now.Mono)
 	c.logLine(event.LevelNotice, "Pointing "+r.describe(c)+" to its master's IP "+ip+", so that replication needs no DNS")
 	// The role does not change, so the replica keeps its clients.
-	c.sendGated(&r.link.cmd, pending{is: sendRelink, inst: &r.instance}, []string{m.rename("SLAVEOF"), ip, itoa(m.addr.Port)})
+	c.sendGated(&r.link.cmd, pending{kind: sendRelink, inst: &r.instance}, []string{m.commandName("SLAVEOF"), ip, itoa(m.addr.Port)})
 }
 
 // mayBeUnresolvedService reports whether a is an IP, and a declared server's Service has none yet.

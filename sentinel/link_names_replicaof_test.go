@@ -54,7 +54,7 @@ func (g *namedGroup) run() (orders []string) {
 		for _, host := range []string{g.master, "db2", g.peerHost} {
 			sent = append(sent, g.put(Resolved{Host: host, IPs: strings.Fields(g.dns[host])})...)
 		}
-		sent = append(sent, g.pass(tickEvery)...)
+		sent = append(sent, g.pass(tickPeriod)...)
 		sent = append(sent, g.replyToAll()...)
 		for _, line := range sent {
 			words := strings.Fields(line)
@@ -209,7 +209,7 @@ func TestReplicaFollowsChangedIPDuringMaintenance(t *testing.T) {
 			g := (&namedGroup{master: "db1", ownHost: "db2", peerHost: "db1", supervised: true}).start(t)
 			g.dns = zone("db1", "10.0.0.1")
 			require.Equal(t, []string{"10.0.0.1"}, g.run())
-			g.c.masters[0].maintained = g.c.now.Mono + time.Hour
+			g.c.masters[0].maintenanceUntil = g.c.now.Mono + time.Hour
 			g.dns["db1"], g.follows, g.link, g.listed = "10.0.0.8", follows, "down", false
 			require.Equal(t, want, g.run(), "only an operator can have chosen another IP than the former one")
 		})
@@ -306,7 +306,7 @@ func TestLinksAtTheFormerIPAreClosed(t *testing.T) {
 				members := []syncrep.Member{{Addr: m.addr, RunID: peerID(1)}, {Addr: m.replicas[0].addr, RunID: peerID(2)}}
 				m.sync.record = syncrep.Record{Replicas: 1, Members: members}
 				m.options.SyncReplicas = 1
-				m.maintained = g.c.now.Mono + time.Hour // dead links block writes during maintenance too
+				m.maintenanceUntil = g.c.now.Mono + time.Hour // dead links block writes during maintenance too
 				g.c.touchMaster(m)
 			}
 			g.run()

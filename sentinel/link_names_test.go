@@ -39,7 +39,7 @@ func TestReplicaKnownByNameAndIP(t *testing.T) {
 	w := newWires(t, named())
 	m := w.c.masters[0]
 	w.put(Resolved{Host: "db1", IPs: []string{"10.0.0.1"}})
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	w.up(6379, false)
 	w.reply(6379, "INFO", resp.Str("role:master\r\nslave0:ip=10.0.0.2,port=7000\r\nslave1:ip=10.0.0.3,port=7001\r\n"))
 	require.Len(t, m.replicas, 4, "the name is not resolved yet")
@@ -80,7 +80,7 @@ func TestNeverReplicaOfItself(t *testing.T) {
 			st := watched("mm", "10.0.0.1", 6379, 1)
 			st.Masters[0].Replicas = []conf.Endpoint{{Host: "10.0.0.2", Port: 7000}}
 			w := newWires(t, st)
-			w.pass(tickEvery)
+			w.pass(tickPeriod)
 			w.up(6379, false)
 			w.up(7000, false)
 			var sent []string
@@ -106,7 +106,7 @@ func TestConnectedInstanceKeepsItsIP(t *testing.T) {
 	w := newWires(t, st)
 	m := w.c.masters[0]
 	w.put(Resolved{Host: "db1", IPs: []string{"10.0.0.1"}})
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	w.up(6379, false)
 	w.put(Resolved{Host: "db1", IPs: []string{"10.0.0.1"}})
 	w.put(Resolved{Host: "db1", IPs: []string{"10.6.6.6"}})
@@ -115,7 +115,7 @@ func TestConnectedInstanceKeepsItsIP(t *testing.T) {
 	w.pass(2 * time.Second)
 	require.Equal(t, "10.6.6.6", m.addr.IP)
 	require.Equal(t, "10.6.6.6", w.dials[w.to(6379, false)].Addr.IP)
-	require.Same(t, m, w.c.findMaster("10.6.6.6", 6379))
+	require.Same(t, m, w.c.findMasterByAddr("10.6.6.6", 6379))
 
 	// A disconnected instance moves immediately. A name is never permanently replaced by its IP.
 	w.put(Resolved{Host: "db1", IPs: []string{"10.0.0.7"}})
@@ -152,7 +152,7 @@ func TestHostsThatCannotBe(t *testing.T) {
 			require.Empty(t, m.peers, "%q", host)
 			w.put(request(1, "PUBLISH", helloChannel, helloOf(0, 0, host+",6379", 7)))
 			require.Zero(t, m.configEpoch, "%q", host)
-			w.pass(tickEvery)
+			w.pass(tickPeriod)
 			w.up(6379, false)
 			w.reply(6379, "INFO", resp.Str("role:master\r\nslave0:ip="+host+",port=7000\r\n"))
 			require.Empty(t, m.replicas, "%q", host)
@@ -178,13 +178,13 @@ func TestNoDisputeWithoutAnIP(t *testing.T) {
 		require.Empty(t, r.hear(helloOf(0, 3, "10.0.0.1,6379", 3)))
 		r.wait(2 * time.Second)
 	}
-	require.Equal(t, never, m.disputed)
+	require.Equal(t, never, m.disputedSince)
 	r.step(Resolved{Host: "db1", IPs: []string{"10.0.0.2"}})
 	for range 3 {
 		r.hear(helloOf(0, 3, "10.0.0.1,6379", 3))
 		r.wait(2 * time.Second)
 	}
-	require.NotEqual(t, never, m.disputed)
+	require.NotEqual(t, never, m.disputedSince)
 }
 
 // Instances stay bound to their host names as they are added, moved, promoted and removed. A lookup affects only the
@@ -201,7 +201,7 @@ func TestNamesAreBorne(t *testing.T) {
 		require.Equal(t, 1, bearers(host))
 		w.put(Resolved{Host: host, IPs: []string{"10.0.0." + string(rune('1'+i))}})
 	}
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	w.up(6379, true)
 	hello := func(ip string, epoch int, host string, port int) {
 		w.put(Hello{Link: w.to(6379, true), Payload: fmt.Appendf(nil, "%s,26379,%s,%d,mm,%s,%d,%d", ip, peerID(0), epoch, host, port, epoch)})

@@ -42,7 +42,7 @@ func (c *Core) watchName(l *link) {
 	}
 	period := c.params.InfoPeriod
 	masterMayFail := !m.connected() || m.link.silence(c) >= c.params.PingPeriod || m.sdown
-	if masterMayFail || i.replica != nil && i.replica.stray() {
+	if masterMayFail || i.replica != nil && i.replica.isStray() {
 		period = c.params.PingPeriod
 	}
 	if c.now.Mono-n.StartedAt >= period {
@@ -92,13 +92,13 @@ func (c *Core) awaitsNames(m *master, best *replica) bool {
 		return true
 	}
 	return slices.ContainsFunc(m.replicas, func(r *replica) bool {
-		return r.infoAt == never && r.link.cmd.state != connClosed && c.now.Mono-r.link.movedAt < selectAny
+		return r.infoAt == never && r.link.cmd.state != connClosed && c.now.Mono-r.link.nameMovedAt < replyWait
 	})
 }
 
-// partialAnswer reports whether ips lack the address family of a working connection to the name.
+// isPartialResult reports whether ips lack the address family of a working connection to the name.
 // Resolvers return one family alone when the query for the other fails, which is no move.
-func (u *nameUsers) partialAnswer(ips []string) bool {
+func (u *nameUsers) isPartialResult(ips []string) bool {
 	isIPv6 := func(ip string) bool { return strings.Contains(ip, ":") }
 	return slices.ContainsFunc(u.instances, func(i *instance) bool {
 		hasSameFamily := func(ip string) bool { return isIPv6(ip) == isIPv6(i.addr.IP) }
@@ -115,15 +115,15 @@ func (c *Core) followName(i *instance, n *names.Entry[nameUsers], ips []string) 
 	l, ip := i.link, n.IPFor(i.addr.Port)
 	switch {
 	case !i.connected():
-		c.renumber(l, ip)
+		c.reconnectAtIP(l, ip)
 	case slices.Contains(ips, i.addr.IP):
 		l.cmd.nameConfirmed = l.cmd.nameConfirmed || n.CheckedAt >= l.cmd.upAt
 	case c.announceHostnames || !l.cmd.nameConfirmed:
 		c.logLine(event.LevelWarning, "Host name "+i.addr.Host+" of "+i.describe(c)+" now resolves to "+ip+" instead of "+i.addr.IP+": reconnecting")
 		// The last INFO describes the server at the old IP.
 		i.expireInfo()
-		l.movedAt = c.now.Mono
-		c.renumber(l, ip)
+		l.nameMovedAt = c.now.Mono
+		c.reconnectAtIP(l, ip)
 		// Names often move together, as when two pods swap IPs.
 		i.of.eachInstance(func(o *instance) {
 			if o.boundName != n && o.addr.Same(i.addr) {
@@ -141,10 +141,10 @@ func (m *master) renamedTo(r *replica) bool {
 	return m.role == replication.Replica && r.runID != "" && r.runID == m.link.formerMaster
 }
 
-// nameChecked resumes what waited for the lookup of i's name.
-func (c *Core) nameChecked(i *instance) {
+// resumeAfterLookup resumes what waited for the lookup of i's name.
+func (c *Core) resumeAfterLookup(i *instance) {
 	c.touch(&i.of.node)
 	if r := i.replica; r != nil && r.connected() && r.infoAt > r.link.cmd.upAt && r.role == replication.Master {
-		c.considerRole(i.of, r)
+		c.repointIfStray(i.of, r)
 	}
 }

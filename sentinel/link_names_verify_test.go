@@ -30,7 +30,7 @@ func TestLookupAfterConnect(t *testing.T) {
 			st.AnnounceHostnames = tc.announce
 			w := newWires(t, st)
 			w.put(Resolved{Host: "db1", IPs: []string{"10.0.0.1"}})
-			w.pass(tickEvery)
+			w.pass(tickPeriod)
 			first := w.to(6379, false)
 			require.Contains(t, told(w.step(LinkUp{Link: first, Local: "10.9.9.9"})), "resolve db1")
 			w.put(Resolved{Host: "db1", IPs: tc.answer})
@@ -48,7 +48,7 @@ func TestPeerNameMoves(t *testing.T) {
 	st.Masters[0].Sentinels[0].Addr.Host = "s1"
 	w := newWires(t, st)
 	w.put(Resolved{Host: "s1", IPs: []string{"10.0.0.3"}})
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	w.up(26379, false)
 	w.put(Resolved{Host: "s1", IPs: []string{"10.0.0.3"}})
 	require.True(t, w.c.masters[0].peers[0].proven())
@@ -65,7 +65,7 @@ func TestSwitchUsesTheAnnouncedIP(t *testing.T) {
 	st.AnnounceHostnames = false
 	w := newWires(t, st)
 	w.put(Resolved{Host: "db2", IPs: []string{"10.0.0.2"}})
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	w.up(7000, false)
 	w.put(Resolved{Host: "db2", IPs: []string{"10.0.0.2"}})
 	w.put(Resolved{Host: "db2", IPs: []string{"10.0.0.8"}})
@@ -87,7 +87,7 @@ func TestNoReconfigurationBeforeTheLookup(t *testing.T) {
 		w := newWires(t, st)
 		w.c.masters[0].monitoredSince = never // a starting Sentinel would wait anyway (B-525)
 		w.put(Resolved{Host: "db2", IPs: []string{"10.0.0.2"}})
-		w.pass(tickEvery)
+		w.pass(tickPeriod)
 		w.up(6379, false)
 		w.up(7000, false)
 		var sent []string

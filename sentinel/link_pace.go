@@ -19,31 +19,31 @@ func (c *Core) takePhase(d time.Duration) time.Duration {
 	return pacing.Phase(d, c.phases)
 }
 
-// staggerTurns makes the next PING, INFO and hellos of a new connection early, by a different offset for each link.
-func (c *Core) staggerTurns(l *link) {
-	l.early = c.takePhase(l.pingPeriod(c))
+// staggerPeriodicCommands makes the next PING, INFO and hellos of a new connection early, by a different offset for each link.
+func (c *Core) staggerPeriodicCommands(l *link) {
+	l.pingOffset = c.takePhase(l.pingPeriod(c))
 	for _, i := range l.users {
 		c.staggerHello(i)
 		c.staggerInfo(i)
 	}
 }
 
-// slack returns how early a command may be sent to share a packet with another.
-func (l *link) slack(c *Core) time.Duration { return l.pingPeriod(c) / 2 }
+// batchWindow returns how early a command may be sent to share a packet with another.
+func (l *link) batchWindow(c *Core) time.Duration { return l.pingPeriod(c) / 2 }
 
 // sendAheadUntil returns the time up to which the INFO and hello of i count as due. That is later than now if they can
 // share a packet with a PING. If one of them is due now and the PING is due soon, it sends that PING early.
 func (c *Core) sendAheadUntil(i *instance) time.Duration {
 	l, now := i.link, c.now.Mono
-	if !l.dual {
+	if !l.hasPubSub {
 		return now
 	}
-	soon := now + l.slack(c)
+	soon := now + l.batchWindow(c)
 	if l.lastPing == now {
 		return soon
 	}
 	hasCommandDue := min(c.infoDue(i), c.helloDue(i)) <= now
-	if hasCommandDue && !l.waits && l.pingDue(c) <= soon {
+	if hasCommandDue && !l.isPingPending && l.pingDue(c) <= soon {
 		c.ping(l)
 		c.touch(l)
 		return soon
@@ -53,21 +53,21 @@ func (c *Core) sendAheadUntil(i *instance) time.Duration {
 
 // sendAhead follows a PING. It touches the instance if its INFO or hello is due soon, so that they share the packet.
 func (c *Core) sendAhead(l *link) {
-	if i := l.users[0]; l.dual && min(c.infoDue(i), c.helloDue(i)) <= c.now.Mono+l.slack(c) {
+	if i := l.users[0]; l.hasPubSub && min(c.infoDue(i), c.helloDue(i)) <= c.now.Mono+l.batchWindow(c) {
 		c.touch(i)
 	}
 }
 
-// crowded is the number of connections from which periodic commands are aligned to save wakeups.
-const crowded = 64
+// alignMinConns is the number of connections from which periodic commands are aligned to save wakeups.
+const alignMinConns = 64
 
-// turn aligns the due time of a periodic command on l with others. On a shared link those are the commands for the
+// alignDue aligns the due time of a periodic command on l with others. On a shared link those are the commands for the
 // other masters, and otherwise, if there are many links, the commands of the other links.
-func (c *Core) turn(l *link, due, period time.Duration) time.Duration {
+func (c *Core) alignDue(l *link, due, period time.Duration) time.Duration {
 	switch {
 	case len(l.users) > 1:
 		return pacing.Align(due, period, len(l.users))
-	case len(c.conns) >= crowded:
+	case len(c.conns) >= alignMinConns:
 		return pacing.Align(due, period, len(c.conns)/2)
 	}
 	return due

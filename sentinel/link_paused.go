@@ -42,13 +42,13 @@ func (k sendKind) blockedByPause() bool { return k == sendHello || k == sendBarr
 // watchesPause reports whether l is checked for CLIENT PAUSE. That includes a cluster's masters, although most of them
 // have no Pub/Sub connection (CL-8).
 func (l *link) watchesPause() bool {
-	return l.dual || len(l.users) > 0 && l.users[0].kind == kindMaster
+	return l.hasPubSub || len(l.users) > 0 && l.users[0].kind == kindMaster
 }
 
 // pendingPublish returns the PUBLISH that the server must reply to next, or nil.
 func (l *link) pendingPublish() *pending {
 	queue := l.cmd.pending.all()
-	if len(queue) == 0 || !queue[0].is.blockedByPause() || !l.watchesPause() {
+	if len(queue) == 0 || !queue[0].kind.blockedByPause() || !l.watchesPause() {
 		return nil
 	}
 	return &queue[0]
@@ -70,8 +70,8 @@ func (l *link) hasProbed(publish *pending) bool {
 // pauseCheckDue is when checkPause has work to do.
 func (l *link) pauseCheckDue() time.Duration {
 	publish := l.pendingPublish()
-	if publish != nil && !l.dual {
-		return max(publish.at, l.pause.postponedAt) + min(unprobedTimeout, l.downAfter()/4) + l.rtt
+	if publish != nil && !l.hasPubSub {
+		return max(publish.sentAt, l.pause.postponedAt) + min(unprobedTimeout, l.downAfter()/4) + l.rtt
 	}
 	if publish == nil || l.pub.state != connUp {
 		return farAway
@@ -79,7 +79,7 @@ func (l *link) pauseCheckDue() time.Duration {
 	// The whole check takes at most a third of down-after, so a pause causes no SDOWN.
 	timeout := min(publishTimeout, l.downAfter()/4)
 	if !l.hasProbed(publish) {
-		return max(publish.at, l.pause.postponedAt) + timeout + l.rtt
+		return max(publish.sentAt, l.pause.postponedAt) + timeout + l.rtt
 	}
 	if l.pause.respondedAt == 0 {
 		return farAway
@@ -96,7 +96,7 @@ func (c *Core) checkPause(l *link) {
 		return
 	}
 	publish := l.pendingPublish()
-	if l.dual && l.hasProbed(publish) {
+	if l.hasPubSub && l.hasProbed(publish) {
 		c.replacePausedConnection(l)
 		return
 	}
@@ -105,13 +105,13 @@ func (c *Core) checkPause(l *link) {
 		l.pause = pauseCheck{postponedAt: c.now.Mono}
 		return
 	}
-	if !l.dual {
+	if !l.hasPubSub {
 		c.replacePausedConnection(l)
 		return
 	}
 	l.pause = pauseCheck{publish: publish.tag, probedOn: l.pub.id}
 	// A repeated SUBSCRIBE changes nothing.
-	c.emitNow(&Send{Link: l.pub.id, Cmds: [][]string{{l.word("SUBSCRIBE"), helloChannel}}})
+	c.emitNow(&Send{Link: l.pub.id, Cmds: [][]string{{l.commandName("SUBSCRIBE"), helloChannel}}})
 }
 
 // pauseProbeReply handles the reply to the probe. An error, such as BUSY, leaves the subscription intact.
@@ -126,7 +126,7 @@ func (c *Core) pauseProbeReply(l *link) {
 func (c *Core) replacePausedConnection(l *link) {
 	i := l.users[0]
 	symptom := "responds but blocks PUBLISH"
-	if !l.dual {
+	if !l.hasPubSub {
 		symptom = "has not replied to PUBLISH"
 	}
 	c.logLine(event.LevelNotice, fmt.Sprintf("%s %s, as during CLIENT PAUSE WRITE: reconnecting, and suspending hellos to it for %d s",
@@ -136,7 +136,7 @@ func (c *Core) replacePausedConnection(l *link) {
 		l.pausedSince = c.now.Mono
 	}
 	l.hellosResumeAt = c.now.Mono + helloSuspension
-	c.renewCommands(l)
+	c.replaceCommandConn(l)
 	c.touch(&i.of.node)
 	if l.cmd.state == connClosed {
 		return
@@ -144,10 +144,10 @@ func (c *Core) replacePausedConnection(l *link) {
 	f := &i.of.failover
 	for _, p := range discarded {
 		switch {
-		case p.is == sendProbe:
-			c.sendHandoverProbe(i)
-		case p.is == sendFailover && f.awaitsHandover() && f.handing.step == stepPausing:
-			c.pauseWriters(i.of, pending{is: sendFailover, inst: i})
+		case p.kind == sendProbe:
+			c.sendSwitchoverProbe(i)
+		case p.kind == sendFailover && f.awaitsSwitchover() && f.switchoverProgress.step == stepPausing:
+			c.pauseWriters(i.of, pending{kind: sendFailover, inst: i})
 		}
 	}
 }

@@ -10,17 +10,17 @@ import (
 
 // pending is a Send that awaits its reply.
 type pending struct {
-	tag     Tag
-	inst    *instance     // the instance for which it was sent; may have left the link since
-	at      time.Duration // when it was sent, backdated by slept
-	slept   time.Duration // how long the host has been suspended since
-	epoch   quorum.Epoch  // of a vote request
-	is      sendKind
-	vote    bool   // a sendAsk that requests a vote
-	first   bool   // a vote request sent while no other of its election was pending
-	foreign bool   // a sendAsk about the peer's address of the master, which differs from the local one (E-4)
-	turn    uint32 // of a sendAsk: the master's switch count, to detect a reply about an earlier address (S-4)
-	order   *order // of a sendOrder
+	tag               Tag
+	inst              *instance     // the instance for which it was sent; may have left the link since
+	sentAt            time.Duration // when it was sent, backdated by slept
+	slept             time.Duration // how long the host has been suspended since
+	epoch             quorum.Epoch  // of a vote request
+	kind              sendKind
+	isVoteRequest     bool   // a sendIsMasterDown that requests a vote
+	isFirstOfElection bool   // a vote request sent while no other of its election was pending
+	usesPeerAddr      bool   // a sendIsMasterDown about the peer's address of the master, which differs from the local one (E-4)
+	switchCount       uint32 // of a sendIsMasterDown: the master's switch count, to detect a reply about an earlier address (S-4)
+	order             *order // of a sendOrder
 
 	delivery *delivery // of a command forwarded to a peer
 }
@@ -33,15 +33,15 @@ const (
 	sendPing
 	sendInfo
 	sendHello
-	sendAsk          // SENTINEL IS-MASTER-DOWN-BY-ADDR to a peer
-	sendKindQuestion // INFO server to a peer (E-5)
-	sendListQuestion // SENTINEL SENTINELS to a peer (E-18)
-	sendServerQuery  // SENTINEL REPLICAS to a peer (D-16)
-	sendIdentity     // SENTINEL MYID to a peer (E-6)
-	sendOrder        // a role change (E-52)
-	sendRest         // a follow-up to a role change outside a transaction, such as CLIENT KILL
+	sendIsMasterDown   // SENTINEL IS-MASTER-DOWN-BY-ADDR to a peer
+	sendPeerInfo       // INFO server to a peer (E-5)
+	sendDiscoveryQuery // SENTINEL SENTINELS to a peer (E-18)
+	sendServerQuery    // SENTINEL REPLICAS to a peer (D-16)
+	sendIdentity       // SENTINEL MYID to a peer (E-6)
+	sendOrder          // a role change (E-52)
+	sendFollowUp       // a follow-up to a role change outside a transaction, such as CLIENT KILL
 	sendAuth
-	sendName          // CLIENT SETNAME
+	sendSetName       // CLIENT SETNAME
 	sendProbe         // a command with invalid arguments, which tests support and permission harmlessly (G-12)
 	sendFailover      // FAILOVER to a master (G-17)
 	sendClientList    // CLIENT LIST to a master (G-38)
@@ -54,7 +54,7 @@ const (
 	sendRelink        // reconnects a replication link (B-736)
 	sendBarrierTest   // WAIT or PUBLISH, to test that a proxy may use them (SY-18)
 	sendReattach      // SLAVEOF to a detached replica at shutdown (D-15)
-	sendPeerList      // SENTINEL SENTINELS to a peer (E-72)
+	sendRosterQuery   // SENTINEL SENTINELS to a peer (E-72)
 	sendFailbackQuery // SENTINEL MASTER to a peer (G-99)
 	sendMasterQuery   // SENTINEL MASTER to a peer, before a best copy is promoted (D-16)
 	sendPriorityQuery // CONFIG GET to the master (G-99)
@@ -64,45 +64,45 @@ const (
 	sendClusterInfo
 	sendClusterNodes
 	sendClusterSettings
-	sendClusterOrder // CLUSTER FAILOVER
-	sendClusterRaise // CLUSTER BUMPEPOCH
+	sendClusterOrder     // CLUSTER FAILOVER
+	sendClusterBumpEpoch // CLUSTER BUMPEPOCH
 	sendClusterForget
 	sendClusterSelf    // CLUSTER NODES, for the node's own line
 	sendClusterImports // INFO commandstats
 )
 
-// pendings is the queue of a connection's Sends that await replies, oldest first. Replies arrive in that order, except
+// pendingQueue is the queue of a connection's Sends that await replies, oldest first. Replies arrive in that order, except
 // that a Send that waited for the disk can be overtaken. A search from the head is therefore short, even on a
 // connection that thousands of masters share. The zero value is empty.
-type pendings struct {
+type pendingQueue struct {
 	list []pending
 	head int // the entries before it have been removed
 	// elections counts the vote requests with first set, which is about one per election (E-19).
 	elections int
 }
 
-func (q *pendings) len() int { return len(q.list) - q.head }
+func (q *pendingQueue) len() int { return len(q.list) - q.head }
 
-func (q *pendings) all() []pending { return q.list[q.head:] }
+func (q *pendingQueue) all() []pending { return q.list[q.head:] }
 
-// age backdates the pending commands after the host was suspended for d, because their replies may have been buffered
+// backdate backdates the pending commands after the host was suspended for d, because their replies may have been buffered
 // that long and must not count as fresh. PINGs are exempt: a reply shows that the instance is alive, whenever the PING
 // was sent.
-func (q *pendings) age(d time.Duration) {
+func (q *pendingQueue) backdate(d time.Duration) {
 	for k := q.head; k < len(q.list); k++ {
-		if q.list[k].is != sendPing {
-			q.list[k].at -= d
+		if q.list[k].kind != sendPing {
+			q.list[k].sentAt -= d
 			q.list[k].slept += d
 		}
 	}
 }
 
-func (q *pendings) clear() {
+func (q *pendingQueue) clear() {
 	clear(q.list)
 	q.list, q.head, q.elections = q.list[:0], 0, 0
 }
 
-func (q *pendings) push(p pending) {
+func (q *pendingQueue) push(p pending) {
 	// Reuse the space before head instead of growing, if that frees more than half of the list.
 	if len(q.list) == cap(q.list) && q.head > len(q.list)/2 {
 		n := copy(q.list, q.list[q.head:])
@@ -110,19 +110,19 @@ func (q *pendings) push(p pending) {
 		q.list, q.head = q.list[:n], 0
 	}
 	q.list = append(q.list, p)
-	if p.first {
+	if p.isFirstOfElection {
 		q.elections++
 	}
 }
 
 // take removes and returns the oldest entry with this tag.
-func (q *pendings) take(tag Tag) (p pending, ok bool) {
+func (q *pendingQueue) take(tag Tag) (p pending, ok bool) {
 	for k := q.head; k < len(q.list); k++ {
 		if q.list[k].tag != tag {
 			continue
 		}
 		p = q.list[k]
-		if p.first {
+		if p.isFirstOfElection {
 			q.elections--
 		}
 		// Close the gap by moving the few entries before it, not the many after it.
@@ -138,23 +138,23 @@ func (q *pendings) take(tag Tag) (p pending, ok bool) {
 
 // sendNow sends commands on cn without waiting for the disk. They must not depend on unsaved state.
 func (c *Core) sendNow(cn *conn, p pending, cmds ...[]string) {
-	c.emitNow(c.enlist(cn, p, cmds))
+	c.emitNow(c.addPending(cn, p, cmds))
 }
 
 // sendGated sends commands on cn once all required changes so far are on disk.
 func (c *Core) sendGated(cn *conn, p pending, cmds ...[]string) {
-	c.emit(c.enlist(cn, p, cmds))
+	c.emit(c.addPending(cn, p, cmds))
 }
 
-// enlist assigns a tag to p and queues it, so that the reply finds its handler. The caller emits the returned Send.
-func (c *Core) enlist(cn *conn, p pending, cmds [][]string) *Send {
+// addPending assigns a tag to p and queues it, so that the reply finds its handler. The caller emits the returned Send.
+func (c *Core) addPending(cn *conn, p pending, cmds [][]string) *Send {
 	invariant.That(cn.state != connClosed, "B-110", "sending a command on a closed connection")
 	cn.sent++
 	// Skip the number that is reserved for PINGs.
 	if cn.sent&tagMask == pingNumber {
 		cn.sent++
 	}
-	p.tag, p.at = makeTag(cn.id, cn.sent), c.now.Mono
+	p.tag, p.sentAt = makeTag(cn.id, cn.sent), c.now.Mono
 	cn.pending.push(p)
 	c.watchPublish(cn.link)
 	return &Send{Link: cn.id, Tag: p.tag, Cmds: cmds}
@@ -163,7 +163,7 @@ func (c *Core) enlist(cn *conn, p pending, cmds [][]string) *Send {
 // pingSend returns the Send for a PING on l. It is cached per connection, so that an idle Sentinel allocates nothing
 // for a PING, and rebuilt if PING has been renamed.
 func (l *link) pingSend() *Send {
-	cn, word := &l.cmd, l.word("PING")
+	cn, word := &l.cmd, l.commandName("PING")
 	if cn.ping == nil || cn.ping.Cmds[0][0] != word {
 		cn.ping = &Send{Link: cn.id, Tag: makeTag(cn.id, pingNumber), Cmds: [][]string{{word}}}
 	}
@@ -183,29 +183,29 @@ func makeTag(id LinkID, n uint64) Tag { return Tag(uint64(id)<<tagBits | n&tagMa
 // Link returns the connection on which the Send with this tag was sent.
 func (t Tag) Link() LinkID { return LinkID(t >> tagBits) }
 
-// answer matches a reply with its pending command and dispatches it. Cluster seeds and guides have no link, and handle
+// handleAnswer matches a reply with its pending command and dispatches it. Cluster seeds and guides have no link, and handle
 // their own replies.
-func (c *Core) answer(in *Answer) {
+func (c *Core) handleAnswer(in *Answer) {
 	cn := c.conns[in.Tag.Link()]
 	if cn == nil {
-		if rc := c.calls[in.Tag.Link()]; rc != nil {
-			c.seedAnswer(rc, in.Value)
+		if rc := c.seedConns[in.Tag.Link()]; rc != nil {
+			c.handleSeedReply(rc, in.Value)
 			return
 		}
-		c.guideAnswer(in)
+		c.handleServerProbeReply(in)
 		return
 	}
 	// Read this before take shortens the queue.
-	full := cn.link.full()
+	full := cn.link.isFull()
 	p, ok := cn.pending.take(in.Tag)
 	if !ok {
 		return
 	}
 	// The peer has just dropped below its limit of pending elections, so a queued election may start (E-19).
-	if p.first && cn.pending.elections == quorum.MaxUnansweredElections-1 {
+	if p.isFirstOfElection && cn.pending.elections == quorum.MaxUnansweredElections-1 {
 		c.admission.freeRoom()
 	}
-	if p.is.blockedByPause() && cn.link.watchesPause() {
+	if p.kind.blockedByPause() && cn.link.watchesPause() {
 		cn.link.pausedSince = 0
 		c.touch(cn.link) // cancels the deadline of the pause check
 	}
@@ -216,8 +216,8 @@ func (c *Core) answer(in *Answer) {
 			c.touch(&i.of.node) // queries that the full link held back can be sent now
 		}
 	}
-	c.hearWords(cn, p.is, &in.Value)
-	c.recordReply(cn, p.is, &in.Value)
+	c.logReplyProblems(cn, p.kind, &in.Value)
+	c.recordReply(cn, p.kind, &in.Value)
 	c.dispatch(cn.link, p, in.Value)
 }
 
@@ -227,51 +227,51 @@ func (c *Core) answer(in *Answer) {
 // Rule: B-122, B-731, E-50, E-52, E-57.
 func (c *Core) dispatch(l *link, p pending, v resp.Value) {
 	i := p.inst
-	isInherited := i == nil || i.gone || i.link != l
+	isInherited := i == nil || i.isDropped || i.link != l
 	if isInherited {
 		i = l.users[0]
 	}
 	switch {
-	case p.is == sendPing:
-		c.pong(l, v)
-	case p.is == sendKindQuestion:
+	case p.kind == sendPing:
+		c.handlePingReply(l, v)
+	case p.kind == sendPeerInfo:
 		c.kindReply(l, v)
-	case p.is == sendIdentity:
+	case p.kind == sendIdentity:
 		c.identityReply(l, v)
-	case p.is == sendOrder: // an old master is listed as a replica by the time it replies to its demotion
+	case p.kind == sendOrder: // an old master is listed as a replica by the time it replies to its demotion
 		c.orderReply(i, &p, v)
-	case p.is == sendRest:
-		c.restReply(i, v)
-	case p.is >= sendClusterInfo:
-		c.nodeReply(i, p.is, v)
+	case p.kind == sendFollowUp:
+		c.followUpReply(i, v)
+	case p.kind >= sendClusterInfo:
+		c.handleNodeReply(i, p.kind, v)
 	case !isInherited:
 		c.dispatchToRequester(l, p, v)
-	case p.is == sendDelivery: // sent for no instance
+	case p.kind == sendDelivery: // sent for no instance
 		c.deliveryReply(l, p.delivery, v)
-	case p.is == sendInfo && i.kind == kindReplica: // a replica that a switch re-created has no other INFO yet
-		c.inheritedInfoReply(i, v, p.at)
+	case p.kind == sendInfo && i.kind == kindReplica: // a replica that a switch re-created has no other INFO yet
+		c.inheritedInfoReply(i, v, p.sentAt)
 	}
 }
 
 // dispatchToRequester handles the replies that are valid only for the instance for which the command was sent.
 func (c *Core) dispatchToRequester(l *link, p pending, v resp.Value) {
-	switch p.is {
+	switch p.kind {
 	case sendInfo:
-		c.infoReply(p.inst, v, p.at)
+		c.infoReply(p.inst, v, p.sentAt)
 	case sendHello:
 		c.helloAcknowledged(p.inst, v)
-	case sendAsk:
-		c.askReply(p.inst.peer, v, p)
-	case sendListQuestion:
-		c.listReply(p.inst.peer, v)
-	case sendPeerList:
-		c.peerListReply(p.inst.peer, v, p.at)
+	case sendIsMasterDown:
+		c.handleOpinionReply(p.inst.peer, v, p)
+	case sendDiscoveryQuery:
+		c.discoveryListReply(p.inst.peer, v)
+	case sendRosterQuery:
+		c.rosterReply(p.inst.peer, v, p.sentAt)
 	case sendFailbackQuery:
-		c.failbackReply(p.inst.peer, v)
+		c.handleFailbackReply(p.inst.peer, v)
 	case sendMasterQuery:
 		c.masterQueryReply(p.inst.peer, v)
 	case sendPriorityQuery:
-		c.priorityReply(l, p.inst.of, v)
+		c.handlePriorityReply(l, p.inst.of, v)
 	case sendServerQuery:
 		c.serversReply(p.inst.peer, v, p)
 	case sendNotice:
@@ -281,7 +281,7 @@ func (c *Core) dispatchToRequester(l *link, p pending, v resp.Value) {
 	case sendPersistence:
 		c.persistenceReply(p.inst, v)
 	case sendKillTest, sendFlushTest, sendBarrierTest:
-		c.fitnessReply(p.inst, p.is, v)
+		c.fitnessReply(p.inst, p.kind, v)
 	case sendResync:
 		c.resyncReply(p.inst, v)
 	case sendRelink:
@@ -289,9 +289,9 @@ func (c *Core) dispatchToRequester(l *link, p pending, v resp.Value) {
 	case sendReattach:
 		c.reattachReply()
 	case sendProbe:
-		c.hearProbe(p.inst, v)
+		c.handleProbeReply(p.inst, v)
 	case sendFailover:
-		c.failoverReply(p.inst.of, v)
+		c.handleSwitchoverReply(p.inst.of, v)
 	case sendClientList:
 		c.clientListReply(p.inst.of, v)
 	}

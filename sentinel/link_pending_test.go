@@ -12,12 +12,12 @@ import (
 //
 // Rule: I-16, E-34.
 func TestWhatWasAskedBeforeASleepIsOlder(t *testing.T) {
-	var q pendings
-	q.list = []pending{{is: sendPing, at: time.Minute}, {vote: true, at: time.Minute}, {vote: true, at: time.Minute}}
+	var q pendingQueue
+	q.list = []pending{{kind: sendPing, sentAt: time.Minute}, {isVoteRequest: true, sentAt: time.Minute}, {isVoteRequest: true, sentAt: time.Minute}}
 	q.head = 1
-	q.age(time.Second)
-	require.Equal(t, []pending{{is: sendPing, at: time.Minute}, {vote: true, at: 59 * time.Second, slept: time.Second}, {vote: true, at: 59 * time.Second, slept: time.Second}}, q.list)
+	q.backdate(time.Second)
+	require.Equal(t, []pending{{kind: sendPing, sentAt: time.Minute}, {isVoteRequest: true, sentAt: 59 * time.Second, slept: time.Second}, {isVoteRequest: true, sentAt: 59 * time.Second, slept: time.Second}}, q.list)
 	q.head = 0
-	q.age(time.Second)
-	require.Equal(t, time.Minute, q.list[0].at)
+	q.backdate(time.Second)
+	require.Equal(t, time.Minute, q.list[0].sentAt)
 }

@@ -16,19 +16,19 @@ import (
 // Rule: behaviour.md 3.1.
 func (c *Core) restartClocks(l *link) {
 	now := c.now.Mono
-	l.waits = true
+	l.isPingPending = true
 	l.pendingSince, l.lastOK, l.lastReply = now, now, now
-	l.pendingStall, l.okStall = c.stalled, c.stalled
+	l.pendingStall, l.okStall = c.totalStallTime, c.totalStallTime
 	l.lastPing = never
 	l.reach.Reset(now)
 	l.shutdown = shutdownWait{}
 	c.touch(l)
 }
 
-// silentBefore backdates the silence of the master behind l to at least d. A switch restarts the ping clocks, so a new
+// backdateSilence backdates the silence of the master behind l to at least d. A switch restarts the ping clocks, so a new
 // master that is already down would otherwise delay the next failover by another down-after.
-func (c *Core) silentBefore(l *link, d time.Duration) {
-	l.waits, l.pendingSince = true, min(l.pendingSince, c.now.Mono-d)
+func (c *Core) backdateSilence(l *link, d time.Duration) {
+	l.isPingPending, l.pendingSince = true, min(l.pendingSince, c.now.Mono-d)
 	c.touch(l)
 	c.touch(l.users[0])
 }
@@ -51,19 +51,19 @@ func (l *link) pingPeriod(c *Core) time.Duration {
 
 // downAfter returns the smallest down-after of l's users. It is cached, because there can be thousands.
 func (l *link) downAfter() time.Duration {
-	if l.after == 0 {
-		l.after = farAway
+	if l.cachedDownAfter == 0 {
+		l.cachedDownAfter = farAway
 		for _, i := range l.users {
-			l.after = min(l.after, i.of.downAfter)
+			l.cachedDownAfter = min(l.cachedDownAfter, i.of.downAfter)
 		}
 	}
-	return l.after
+	return l.cachedDownAfter
 }
 
 // downAfterChanged must be called when l gains a user or a user's down-after changes, because the ping period may have
 // become shorter.
 func (c *Core) downAfterChanged(l *link) {
-	l.after = 0
+	l.cachedDownAfter = 0
 	c.touch(l)
 }
 
@@ -81,43 +81,43 @@ func (l *link) pingDue(c *Core) time.Duration {
 	p := l.pingPeriod(c)
 	// A full link is treated like one with a pending PING. It sends none, so a deadline derived from lastReply alone
 	// would stay in the past.
-	if !l.waits && !l.full() {
-		return c.turn(l, l.lastReply+p-min(l.early, p), p)
+	if !l.isPingPending && !l.isFull() {
+		return c.alignDue(l, l.lastReply+p-min(l.pingOffset, p), p)
 	}
 	return max(l.lastReply+p, l.lastPing+p/2)
 }
 
-// full reports whether l has so many pending commands that periodic ones must wait for a reply.
-func (l *link) full() bool { return l.cmd.pending.len() >= maxPending*len(l.users) }
+// isFull reports whether l has so many pending commands that periodic ones must wait for a reply.
+func (l *link) isFull() bool { return l.cmd.pending.len() >= maxPending*len(l.users) }
 
 // ping sends a PING, unless the link is full.
 //
 // Rule: B-302.
 func (c *Core) ping(l *link) {
 	// Do not add to the backlog of an unresponsive instance. Record the attempt anyway, so that pingDue advances.
-	if l.full() {
+	if l.isFull() {
 		l.lastPing = c.now.Mono
 		return
 	}
 	c.retryAuth(l)
-	// The first PING of a connection is not periodic, so it leaves the offset of staggerTurns for the next one.
+	// The first PING of a connection is not periodic, so it leaves the offset of staggerPeriodicCommands for the next one.
 	if l.lastPing != never {
-		l.early = 0
+		l.pingOffset = 0
 	}
 	l.lastPing = c.now.Mono
 	// Silence counts from the oldest pending PING, so that repeating it does not postpone SDOWN (W-2).
-	if !l.waits {
-		l.waits, l.pendingSince, l.pendingStall = true, c.now.Mono, c.stalled
+	if !l.isPingPending {
+		l.isPingPending, l.pendingSince, l.pendingStall = true, c.now.Mono, c.totalStallTime
 	}
-	l.cmd.pending.push(pending{tag: makeTag(l.cmd.id, pingNumber), is: sendPing, inst: l.users[0], at: c.now.Mono})
+	l.cmd.pending.push(pending{tag: makeTag(l.cmd.id, pingNumber), kind: sendPing, inst: l.users[0], sentAt: c.now.Mono})
 	c.emitNow(l.pingSend())
 }
 
-// pong handles any reply to PING. Every reply shows that the host is reachable, but only PONG, LOADING and MASTERDOWN
+// handlePingReply handles any reply to PING. Every reply shows that the host is reachable, but only PONG, LOADING and MASTERDOWN
 // show that the instance is up.
 //
 // Rule: B-303, B-304, B-305.
-func (c *Core) pong(l *link, v resp.Value) {
+func (c *Core) handlePingReply(l *link, v resp.Value) {
 	now := c.now.Mono
 	l.lastReply = now
 	if l.reach.HasEvidence() {
@@ -129,14 +129,14 @@ func (c *Core) pong(l *link, v resp.Value) {
 	}
 	pong := strings.HasPrefix(v.Str, "PONG")
 	// The instance has just recovered. Its role may have changed while it replied with errors.
-	if pong && l.unwell {
+	if pong && l.lacksPong {
 		for _, i := range l.users {
-			c.askAnew(i)
+			c.requestInfoNow(i)
 		}
 	}
-	l.unwell, l.pingError = !pong, ""
-	if denied := strings.HasPrefix(v.Str, "NOAUTH"); denied != l.denied {
-		l.denied = denied
+	l.lacksPong, l.pingError = !pong, ""
+	if denied := strings.HasPrefix(v.Str, "NOAUTH"); denied != l.needsAuth {
+		l.needsAuth = denied
 		c.touch(l)
 	}
 	switch {
@@ -156,7 +156,7 @@ func (c *Core) noteAlive(l *link, isPong bool) {
 	c.noteReconnected(l)
 	c.pollShutdown(l)
 	l.rtt = pacing.SmoothRTT(l.rtt, now-l.lastPing)
-	l.lastOK, l.okStall, l.waits, l.wellAt = now, c.stalled, false, now
+	l.lastOK, l.okStall, l.isPingPending, l.lastValidReply = now, c.totalStallTime, false, now
 	l.failure = connerr.Failure{}
 	c.touch(l) // the next PING is due later than a retry of this one was
 	// LOADING does not end a reboot, because the server may have no data until it replies PONG (B-313).
@@ -168,7 +168,7 @@ func (c *Core) noteAlive(l *link, isPong bool) {
 		}
 	}
 	// Usually no user is SDOWN, and a link can have thousands of users.
-	if l.downs == 0 {
+	if l.sdownUsers == 0 {
 		return
 	}
 	for _, i := range l.users {
@@ -187,18 +187,18 @@ func (l *link) silence(c *Core) time.Duration { return max(0, c.now.Mono-l.silen
 //
 // Rule: B-310, R-18.
 func (l *link) silentSince(c *Core) time.Duration {
-	isResponsive := !l.waits && l.cmd.state != connClosed
-	isLocalFault := l.unseen && l.downs == 0 // a local error neither starts nor ends SDOWN
+	isResponsive := !l.isPingPending && l.cmd.state != connClosed
+	isLocalFault := l.hasLocalDialError && l.sdownUsers == 0 // a local error neither starts nor ends SDOWN
 	if isResponsive || isLocalFault {
 		return farAway
 	}
 	since, stall := l.lastOK, l.okStall
-	if l.waits {
+	if l.isPingPending {
 		since, stall = l.pendingSince, l.pendingStall
 	}
-	since += c.stalled - stall
-	if l.downs > 0 {
+	since += c.totalStallTime - stall
+	if l.sdownUsers > 0 {
 		return since // a local stall must not end SDOWN
 	}
-	return max(since, c.lateTick)
+	return max(since, c.pingClocksResetAt)
 }

@@ -9,12 +9,12 @@ import "time"
 // Rule: G-52.
 
 const (
-	// refusedLeast is the smallest refused-after. No server restarts faster than this.
-	refusedLeast = 50 * time.Millisecond
-	// refusalsMin is how many consecutive attempts must be refused before refusals count as evidence.
-	refusalsMin = 3
-	// refusedQuick is for how long a refusing master is redialled rapidly. Then the limit is ten dials a second.
-	refusedQuick = 2 * time.Second
+	// minRefusedAfter is the smallest refused-after. No server restarts faster than this.
+	minRefusedAfter = 50 * time.Millisecond
+	// minRefusals is how many consecutive attempts must be refused before refusals count as evidence.
+	minRefusals = 3
+	// rapidRedialWindow is for how long a refusing master is redialled rapidly. Then the limit is ten dials a second.
+	rapidRedialWindow = 2 * time.Second
 	// awaitedRedial is how often a master is dialled while a failover waits for it (D-8).
 	awaitedRedial = 100 * time.Millisecond
 	// interruptedRedial is the least time between two connections that a synchronous master closes.
@@ -33,17 +33,17 @@ func (c *Core) countRefusal(l *link, refused bool) {
 	if l.refusals == 0 {
 		l.refusedSince = c.now.Mono
 	}
-	l.refusals = min(l.refusals+1, refusalsMin)
+	l.refusals = min(l.refusals+1, minRefusals)
 }
 
 // noteInterrupted records that the server has closed a connection on which it was responding.
 func (l *link) noteInterrupted(now time.Duration) { l.interruptedAt = now }
 
-// refusedEnd returns when m is SDOWN by refused-after, or farAway if that is off or too few attempts were refused.
+// refusedDownTime returns when m is SDOWN by refused-after, or farAway if that is off or too few attempts were refused.
 //
 // Rule: G-52, B-311.
-func (m *master) refusedEnd() time.Duration {
-	if m.refusedAfter == 0 || m.link.refusals < refusalsMin {
+func (m *master) refusedDownTime() time.Duration {
+	if m.refusedAfter == 0 || m.link.refusals < minRefusals {
 		return farAway
 	}
 	return m.link.refusedSince + m.refusedAfter
@@ -65,11 +65,11 @@ func (c *Core) redialGap(cn *conn) time.Duration {
 		return min(usual, max(awaitedRedial, l.watchGap))
 	}
 	// Turning the mode on closes the connection (SY-17). A crash soon after must not be noticed late.
-	if m.wantsSync() && l.interruptedAt > cn.triedAt {
+	if m.wantsSync() && l.interruptedAt > cn.dialedAt {
 		return min(usual, interruptedRedial)
 	}
 	// An exiting process may still accept a connection and close it, so a recent reply also justifies rapid attempts.
-	if l.refusals == 0 && c.now.Mono-l.lastOK > refusedQuick {
+	if l.refusals == 0 && c.now.Mono-l.lastOK > rapidRedialWindow {
 		return usual
 	}
 	gap := usual
@@ -79,7 +79,7 @@ func (c *Core) redialGap(cn *conn) time.Duration {
 	if m.actsOnLoss() {
 		gap = min(gap, max(20*time.Millisecond, l.watchGap))
 	}
-	if l.refusals > 0 && c.now.Mono-l.refusedSince > refusedQuick {
+	if l.refusals > 0 && c.now.Mono-l.refusedSince > rapidRedialWindow {
 		gap = max(gap, 100*time.Millisecond)
 	}
 	return min(gap, usual)

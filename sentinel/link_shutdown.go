@@ -17,8 +17,8 @@ import (
 type shutdownWait struct {
 	seenAt time.Duration // the first INFO that showed it
 	endsAt time.Duration // when the master gives up on its replicas
-	// hasSuccessor stays set during SDOWN, so that a promotion, which disconnects that replica, does not end SDOWN.
-	hasSuccessor bool
+	// hasCompleteReplica stays set during SDOWN, so that a promotion, which disconnects that replica, does not end SDOWN.
+	hasCompleteReplica bool
 }
 
 // observeShutdown updates the wait from m's latest INFO. The record outlasts the server process, until another INFO
@@ -26,7 +26,7 @@ type shutdownWait struct {
 func (c *Core) observeShutdown(m *master) {
 	wait := &m.link.shutdown
 	// A cluster gives its replicas the whole wait, and replaces a master by its own timeout.
-	if !m.info.ShuttingDown || m.shard != nil || m.ofCluster() {
+	if !m.info.ShuttingDown || m.shard != nil || m.belongsToCluster() {
 		*wait = shutdownWait{}
 		return
 	}
@@ -35,7 +35,7 @@ func (c *Core) observeShutdown(m *master) {
 		c.logLine(event.LevelNotice, m.describe(c)+" is shutting down, and accepts no writes while it waits for a lagging replica")
 	}
 	wait.endsAt = c.now.Mono + m.info.ShutdownIn
-	wait.hasSuccessor = wait.hasSuccessor && m.sdown || m.hasOnlyCompleteCandidates()
+	wait.hasCompleteReplica = wait.hasCompleteReplica && m.sdown || m.hasOnlyCompleteCandidates()
 }
 
 // hasOnlyCompleteCandidates reports whether a failover would promote a replica that has all of m's writes.
@@ -56,7 +56,7 @@ func (m *master) hasOnlyCompleteCandidates() bool {
 
 // hasFinishedStreamingTo reports whether r has acknowledged all that m has written.
 func (m *master) hasFinishedStreamingTo(r *replica) bool {
-	listed := m.listed(r)
+	listed := m.infoEntryOf(r)
 	if listed == nil || !listed.Online {
 		return false
 	}
@@ -78,7 +78,7 @@ func (r *replica) hasFinalStream() bool {
 // pollShutdown repeats INFO with each PING during the wait, to see a replica catch up or SHUTDOWN ABORT.
 func (c *Core) pollShutdown(l *link) {
 	if l.shutdown.seenAt != 0 {
-		c.askAnew(l.users[0])
+		c.requestInfoNow(l.users[0])
 	}
 }
 
@@ -90,7 +90,7 @@ func (m *master) shutdownDownTime() time.Duration {
 		return farAway
 	}
 	at := wait.seenAt + m.downAfter + 1
-	if wait.hasSuccessor {
+	if wait.hasCompleteReplica {
 		return at
 	}
 	// An earlier promotion would lose the writes that the replicas can still receive. A master that is

@@ -125,7 +125,7 @@ func TestGreeting(t *testing.T) {
 	boot := watched("mm", "10.0.0.1", 6379, 2)
 	boot.Masters[0].AuthPass, boot.Masters[0].AuthUser = &pass, &user
 	w := newWires(t, boot)
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	var cmd, pub []string
 	for _, s := range w.sent[w.to(6379, false)] {
 		cmd = append(cmd, strings.Join(s.Cmds[0], " "))
@@ -163,7 +163,7 @@ func TestCredentials(t *testing.T) {
 			boot := around(watched("mm", "10.0.0.1", 6379, 2), 0, 1)
 			tc.change(&boot)
 			w := newWires(t, boot)
-			w.pass(tickEvery)
+			w.pass(tickPeriod)
 			first := func(port int) string {
 				cmd := strings.Join(w.sent[w.to(port, false)][0].Cmds[0], " ")
 				if strings.HasPrefix(cmd, "CLIENT") {
@@ -183,7 +183,7 @@ func TestCredentials(t *testing.T) {
 // Rule: B-111, B-119, W-25.
 func TestReconnect(t *testing.T) {
 	w := newWires(t, watched("mm", "10.0.0.1", 6379, 2))
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	w.up(6379, false)
 	w.up(6379, true)
 	w.pass(3 * time.Second)
@@ -210,7 +210,7 @@ func TestConnectTimeout(t *testing.T) {
 		100 * time.Millisecond: 500 * time.Millisecond, 2 * time.Second: 2 * time.Second, time.Minute: 5 * time.Second,
 	} {
 		w := newWires(t, down(watched("mm", "10.0.0.1", 6379, 2), after))
-		w.pass(tickEvery)
+		w.pass(tickPeriod)
 		require.Equal(t, want, w.dials[w.to(6379, false)].Timeout)
 	}
 }
@@ -219,7 +219,7 @@ func TestConnectTimeout(t *testing.T) {
 // opened at the earliest.
 func TestStaleCommandConnection(t *testing.T) {
 	w := newWires(t, down(watched("mm", "10.0.0.1", 6379, 2), 28*time.Second))
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	w.up(6379, false)
 	w.pong(6379)
 	id := w.to(6379, false)
@@ -233,7 +233,7 @@ func TestStaleCommandConnection(t *testing.T) {
 // periods is dropped.
 func TestStalePubSubConnection(t *testing.T) {
 	w := newWires(t, watched("mm", "10.0.0.1", 6379, 2))
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	w.up(6379, false)
 	w.up(6379, true)
 	id := w.to(6379, true)
@@ -253,12 +253,12 @@ func TestStalePubSubConnection(t *testing.T) {
 // Rule: B-110, B-118, B-310, B-311.
 func TestALostConnectionKeepsThePendingPing(t *testing.T) {
 	w := newWires(t, down(watched("mm", "10.0.0.1", 6379, 2), 2*time.Second))
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	w.up(6379, false)
 	w.pong(6379)
 	w.pass(1050 * time.Millisecond)
 	m := w.c.byName["mm"]
-	require.True(t, m.link.waits)
+	require.True(t, m.link.isPingPending)
 	since := m.link.pendingSince
 	w.down(6379, false, false)
 	w.up(6379, false)
@@ -272,7 +272,7 @@ func TestALostConnectionKeepsThePendingPing(t *testing.T) {
 // Rule: B-120.
 func TestNewCredentialsCloseTheLinks(t *testing.T) {
 	w := newWires(t, around(watched("mm", "10.0.0.1", 6379, 2), 1, 1))
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	for _, port := range []int{6379, 7000} {
 		w.up(port, false)
 		w.up(port, true)
@@ -295,7 +295,7 @@ func TestPeersShareALink(t *testing.T) {
 	boot := around(watched("m1", "10.0.0.1", 6379, 2), 0, 1)
 	boot.Masters = append(boot.Masters, around(watched("m2", "10.0.0.1", 6380, 2), 0, 1).Masters...)
 	w := newWires(t, boot)
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	dials := 0
 	for _, d := range w.dials {
 		if d.Addr.Port == 26379 {
@@ -310,7 +310,7 @@ func TestPeersShareALink(t *testing.T) {
 	w.take(w.do("SENTINEL", "REMOVE", "m1"))
 	require.Equal(t, id, w.to(26379, false))
 	w.reply(26379, "PING", resp.Status("PONG"))
-	require.False(t, w.c.byName["m2"].peers[0].link.waits, "a PING reply counts for the remaining user")
+	require.False(t, w.c.byName["m2"].peers[0].link.isPingPending, "a PING reply counts for the remaining user")
 	w.take(w.do("SENTINEL", "REMOVE", "m2"))
 	require.Zero(t, w.to(26379, false))
 }
@@ -320,7 +320,7 @@ func TestPeersShareALink(t *testing.T) {
 // Rule: B-301, B-302, R-24, W-2.
 func TestPingPeriods(t *testing.T) {
 	w := newWires(t, down(around(watched("mm", "10.0.0.1", 6379, 2), 1, 0), 5*time.Second))
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	for _, port := range []int{6379, 7000} {
 		w.up(port, false)
 		w.pong(port)
@@ -356,12 +356,12 @@ func TestAcceptableReplies(t *testing.T) {
 		{resp.Err("ERR x"), false}, {resp.Err("NOAUTH x"), false}, {resp.Err("MISCONF x"), false}, {resp.Err("BUSY x"), false},
 	} {
 		w := newWires(t, watched("mm", "10.0.0.1", 6379, 2))
-		w.pass(tickEvery)
+		w.pass(tickPeriod)
 		w.up(6379, false)
 		w.pass(50 * time.Millisecond)
 		w.reply(6379, "PING", tc.reply)
 		l := w.c.byName["mm"].link
-		require.Equal(t, !tc.ok, l.waits, "%v", tc.reply)
+		require.Equal(t, !tc.ok, l.isPingPending, "%v", tc.reply)
 		require.Equal(t, w.now.Mono, l.lastReply, "%v", tc.reply)
 	}
 }
@@ -369,7 +369,7 @@ func TestAcceptableReplies(t *testing.T) {
 // Rule: B-115.
 func TestARefusedSubscriptionClosesTheConnection(t *testing.T) {
 	w := newWires(t, watched("mm", "10.0.0.1", 6379, 2))
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	w.up(6379, false)
 	w.up(6379, true)
 	id := w.to(6379, true)
@@ -394,7 +394,7 @@ func TestNoFlood(t *testing.T) {
 		}
 		return n
 	}
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	w.up(6379, false)
 	w.pass(12 * time.Second)
 	w.pong(6379)
@@ -429,7 +429,7 @@ func TestTroubleWithALinkIsLogged(t *testing.T) {
 	} {
 		t.Run(tc.want, func(t *testing.T) {
 			w := newWires(t, watched("mm", "10.0.0.1", 6379, 2))
-			w.pass(tickEvery)
+			w.pass(tickPeriod)
 			w.up(6379, false)
 			w.up(6379, true)
 			w.pass(3 * time.Second)

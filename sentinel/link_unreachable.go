@@ -80,7 +80,7 @@ func (c *Core) hostCheckDue(l *link) time.Duration {
 		return farAway
 	case l.acksCheckedOn != l.cmd.id:
 		return c.now.Mono // so that a system without the evidence is reported before an outage
-	case !l.waits || m.sdown:
+	case !l.isPingPending || m.sdown:
 		return farAway
 	}
 	return max(l.reach.Next, l.pendingSince+c.reachTiming(m).Grace())
@@ -103,9 +103,9 @@ func (c *Core) checkHost(l *link) {
 	c.emitNow(CheckAcks{Link: l.cmd.id})
 }
 
-// acksChecked adds the kernel's TCP state to the evidence, and acts if the master's host now counts as lost. Without
+// handleAcks adds the kernel's TCP state to the evidence, and acts if the master's host now counts as lost. Without
 // unacknowledged data or a pending PING, the evidence is discarded.
-func (c *Core) acksChecked(in Acks) {
+func (c *Core) handleAcks(in Acks) {
 	c.lacksAcks = in.Unavailable
 	cn := c.conns[in.Link]
 	if cn == nil {
@@ -119,31 +119,31 @@ func (c *Core) acksChecked(in Acks) {
 		l.reach.Reset(c.now.Mono)
 		return
 	}
-	// Confirm the suspicion with a new connection, and refresh the INFO that successorCouldServe needs.
+	// Confirm the suspicion with a new connection, and refresh the INFO that newMasterCouldServe needs.
 	if l.reach.Observe(since, c.now.Mono, c.reachTiming(m)) {
 		c.probeHost(m)
 		for _, r := range m.replicas {
-			c.askAnew(&r.instance)
+			c.requestInfoNow(&r.instance)
 		}
 	}
-	if l.reach.IsLost && !m.successorCouldServe(since) {
+	if l.reach.IsLost && !m.newMasterCouldServe(since) {
 		l.reach.Reset(c.now.Mono)
 	}
 	if l.reach.IsLost {
 		// Without a connection, a failover waits for no reply from this master.
-		c.renewLink(l)
+		c.reconnectLink(l)
 		c.touch(&m.instance)
 	}
 }
 
-// successorCouldServe reports whether a promoted replica would have the replicas that writes need. The
+// newMasterCouldServe reports whether a promoted replica would have the replicas that writes need. The
 // former master cannot be one of them, because it needs a full sync. Without them, an early failover
 // would turn a brief outage into a long one.
-func (m *master) successorCouldServe(silentSince time.Duration) bool {
+func (m *master) newMasterCouldServe(silentSince time.Duration) bool {
 	linked := 0
 	for _, r := range m.replicas {
 		// A replica that became silent with the master suggests that this Sentinel has lost its own route.
-		if r.infoAt > silentSince && r.connected() && r.info.LinkUp && !r.stray() {
+		if r.infoAt > silentSince && r.connected() && r.info.LinkUp && !r.isStray() {
 			linked++
 		}
 	}
@@ -163,13 +163,13 @@ func (m *master) replicasForWrites() int {
 // Other commands can wait for the disk, so their time does not show when they were sent.
 func (c *Core) unansweredSince(l *link) time.Duration {
 	// A stalled Sentinel may have sent late or missed an answer, so the evidence starts after its stall.
-	answeredAt := max(l.reach.AnsweredAt, c.stalledAt, c.lateTick)
+	answeredAt := max(l.reach.AnsweredAt, c.stalledAt, c.pingClocksResetAt)
 	if l.pub.state == connUp {
-		answeredAt = max(answeredAt, l.pub.heardAt)
+		answeredAt = max(answeredAt, l.pub.lastMessageAt)
 	}
 	for _, p := range l.cmd.pending.all() {
-		if p.is == sendPing && p.at > answeredAt {
-			return p.at
+		if p.kind == sendPing && p.sentAt > answeredAt {
+			return p.sentAt
 		}
 	}
 	return farAway
@@ -178,7 +178,7 @@ func (c *Core) unansweredSince(l *link) time.Duration {
 // earliestUnreachable is when m can be found unreachable at the earliest, or farAway if nothing is unanswered.
 func (c *Core) earliestUnreachable(m *master) time.Duration {
 	isWatched := m.unreachableAfter > 0 && m.link.cmd.state == connUp
-	if !isWatched || m.currentInstance() != &m.instance {
+	if !isWatched || m.announcedInstance() != &m.instance {
 		return farAway
 	}
 	return c.unansweredSince(m.link) + m.unreachableAfter
@@ -200,11 +200,11 @@ func (c *Core) hostProbeAccepted(id LinkID) {
 	l := c.hostProbes[id]
 	delete(c.hostProbes, id)
 	c.emitNow(Hangup{Link: id})
-	if l.gone {
+	if l.isDropped {
 		return
 	}
 	if l.reach.IsLost {
-		c.renewLink(l) // TCP repeats a connection attempt only after a second
+		c.reconnectLink(l) // TCP repeats a connection attempt only after a second
 	}
 	l.reach.Reset(c.now.Mono)
 	c.touch(l)
@@ -215,15 +215,15 @@ func (c *Core) hostProbeFailed(in LinkDown) {
 	l := c.hostProbes[in.Link]
 	delete(c.hostProbes, in.Link)
 	// A refusal is an answer, and a local error is no evidence. Neither shows that a lost master is back.
-	if (in.Refused || in.Ours) && !l.gone && !l.reach.IsLost {
+	if (in.Refused || in.Ours) && !l.isDropped && !l.reach.IsLost {
 		l.reach.Reset(c.now.Mono)
 		c.touch(l)
 	}
 }
 
-// wentSilentWithMaster reports whether p may have been on the lost host of its master.
-func (p *peer) wentSilentWithMaster() bool {
-	return p.of.isUnreachable() && !p.answered && p.link.lastReply < p.of.link.reach.Since
+// timedOutWithMaster reports whether p may have been on the lost host of its master.
+func (p *peer) timedOutWithMaster() bool {
+	return p.of.isUnreachable() && !p.repliedInOutage && p.link.lastReply < p.of.link.reach.Since
 }
 
 // hostEvidence says what the master's host has shown that makes m down before down-after, as a value of
@@ -233,7 +233,7 @@ func (p *peer) wentSilentWithMaster() bool {
 func (c *Core) hostEvidence(m *master) (code, text string) {
 	l := m.link
 	switch {
-	case m.refusedEnd() <= c.now.Mono:
+	case m.refusedDownTime() <= c.now.Mono:
 		return "refused", connerr.RefusedEvidence(c.now.Mono-l.refusedSince, m.refusedAfter)
 	case m.isUnreachable():
 		return "unreachable", connerr.UnreachableEvidence(c.now.Mono-l.reach.Since, m.unreachableAfter)

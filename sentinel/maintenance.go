@@ -24,11 +24,11 @@ import (
 // Rule: G-80, G-81, G-82, B-443.
 
 // inMaintenance reports whether automatic failover of m is suspended on this Sentinel.
-func (c *Core) inMaintenance(m *master) bool { return c.now.Mono < m.maintained }
+func (c *Core) inMaintenance(m *master) bool { return c.now.Mono < m.maintenanceUntil }
 
 // maintenanceLeft returns how long maintenance lasts, and whether peers could fail over despite it.
 func (c *Core) maintenanceLeft(m *master) refusal.Maintenance {
-	return refusal.Maintenance{Left: m.maintained - c.now.Mono, IsEffective: c.maintenanceEffective(m), Outside: c.outsideMaintenance(m), Voters: m.voters()}
+	return refusal.Maintenance{Left: m.maintenanceUntil - c.now.Mono, IsEffective: c.maintenanceEffective(m), Outside: c.outsideMaintenance(m), Voters: m.voters()}
 }
 
 // maintenanceEffective reports whether maintenance prevents every automatic failover of m, because the voters outside
@@ -42,7 +42,7 @@ func (c *Core) maintenanceEffective(m *master) bool {
 // outsideMaintenance counts the voters of m that are not known to be in maintenance.
 func (c *Core) outsideMaintenance(m *master) (n int) {
 	for _, p := range m.peers {
-		if p.counts() && !p.ackedMaintenance() {
+		if p.countsAsVoter() && !p.ackedMaintenance() {
 			n++
 		}
 	}
@@ -60,7 +60,7 @@ func (p *peer) ackedMaintenance() bool {
 
 // maintenanceDelivery returns the delivery of the current maintenance state to p, or nil.
 func (p *peer) maintenanceDelivery() *delivery {
-	d, state := p.link.deliveries.maintenance[p.of.familyName()], &p.of.options.Maintenance
+	d, state := p.link.deliveries.maintenance[p.of.clusterOrMasterName()], &p.of.options.Maintenance
 	if d == nil || d.Stamp != state.Stamp || d.RunID != state.By {
 		return nil
 	}
@@ -79,16 +79,16 @@ func (c *Core) trackMaintenance(p *peer) *delivery {
 		kind, word = forwarding.MaintenanceOn, "ON"
 	}
 	d := &delivery{Delivery: forwarding.Delivery{SentAt: c.now.Mono, Command: forwarding.Command{
-		Kind: kind, Words: []string{"MAINTENANCE", m.familyName(), word},
-		Expires: m.maintained, Stamp: state.Stamp, RunID: state.By,
+		Kind: kind, Words: []string{"MAINTENANCE", m.clusterOrMasterName(), word},
+		Expires: m.maintenanceUntil, Stamp: state.Stamp, RunID: state.By,
 	}}}
-	out.putMaintenance(m.familyName(), d)
+	out.putMaintenance(m.clusterOrMasterName(), d)
 	return d
 }
 
-// leadsFamily reports whether m represents its maintenance state: all shards of a cluster
+// ownsMaintenanceState reports whether m represents its maintenance state: all shards of a cluster
 // share that of the first.
-func (m *master) leadsFamily() bool { return m.shard == nil || m == m.shard.of.shards[0] }
+func (m *master) ownsMaintenanceState() bool { return m.shard == nil || m == m.shard.of.shards[0] }
 
 // maintenanceCommand handles SENTINEL MAINTENANCE, from an operator or a peer.
 //
@@ -99,14 +99,14 @@ func (c *Core) maintenanceCommand(in Request) {
 		return
 	}
 	if len(masters) > 1 { // one shard represents its whole cluster
-		masters = slices.DeleteFunc(slices.Clone(masters), func(m *master) bool { return !m.leadsFamily() })
+		masters = slices.DeleteFunc(slices.Clone(masters), func(m *master) bool { return !m.ownsMaintenanceState() })
 	}
 	args := cmdargs.ParseMaintenance(in.Args[3:], forwarding.MaxMaintenance)
 	switch {
 	case args.Action == cmdargs.MaintenanceStatus && len(masters) == 1 && string(in.Args[2]) != "*":
 		c.showMaintenance(in.ID, masters[0])
 	case args.Action == cmdargs.MaintenanceOn && args.HasBadValue:
-		c.refuse(in.ID, "ERR Invalid argument '"+cmdargs.Echo(string(in.Args[4]))+"' for SENTINEL MAINTENANCE")
+		c.replyError(in.ID, "ERR Invalid argument '"+cmdargs.Echo(string(in.Args[4]))+"' for SENTINEL MAINTENANCE")
 	case args.Action == cmdargs.MaintenanceOn:
 		c.beginMaintenance(in.ID, masters, args.Duration, args.Force)
 	case args.Action == cmdargs.MaintenanceOff:
@@ -115,9 +115,9 @@ func (c *Core) maintenanceCommand(in Request) {
 		}
 		c.awaitMaintenance(in.ID, masters)
 	case args.Action == cmdargs.MaintenanceFromPeer && len(masters) == 1:
-		c.hearMaintenance(in.ID, masters[0], args)
+		c.handlePeerMaintenance(in.ID, masters[0], args)
 	default:
-		c.refuse(in.ID, "ERR syntax error")
+		c.replyError(in.ID, "ERR syntax error")
 	}
 }
 
@@ -126,8 +126,8 @@ func (c *Core) maintenanceCommand(in Request) {
 func (c *Core) beginMaintenance(id ReqID, masters []*master, duration time.Duration, force bool) {
 	for _, m := range masters {
 		// Redis Sentinels ignore maintenance, and enough of them can elect a leader among themselves.
-		if unsupported := m.originals(); unsupported >= quorum.Need(m.voters(), m.options.Quorum) && !force {
-			c.refuse(id, "ERR Maintenance would not be effective: "+itoa(unsupported)+" of "+itoa(m.voters())+
+		if unsupported := m.upstreamVoters(); unsupported >= quorum.Need(m.voters(), m.options.Quorum) && !force {
+			c.replyError(id, "ERR Maintenance would not be effective: "+itoa(unsupported)+" of "+itoa(m.voters())+
 				" Sentinels do not support it and can fail over without the others. Add FORCE to continue anyway. "+c.unsupportedPeers(m))
 			return
 		}
@@ -136,7 +136,7 @@ func (c *Core) beginMaintenance(id ReqID, masters []*master, duration time.Durat
 		c.setMaintenance(m, conf.Maintenance{End: c.now.Wall + ms(duration), Stamp: c.maintenanceStamp(m), By: c.myID}, duration)
 	}
 	if force {
-		c.replySaved(id)
+		c.replyOnceSaved(id)
 		return
 	}
 	c.awaitMaintenance(id, masters)
@@ -146,7 +146,7 @@ func (c *Core) beginMaintenance(id ReqID, masters []*master, duration time.Durat
 func (c *Core) unsupportedPeers(m *master) string {
 	var reasons []string
 	for _, p := range m.peers {
-		if p.counts() && !p.link.isGosentinel && len(reasons) < reasonsTold {
+		if p.countsAsVoter() && !p.link.isGosentinel && len(reasons) < maxListedReasons {
 			_, reason := c.ackStatus(p, &delivery{})
 			reasons = append(reasons, c.peerReason(p, reason))
 		}
@@ -161,7 +161,7 @@ func (c *Core) awaitMaintenance(id ReqID, masters []*master) {
 	w := &ackWaiter{id: id, saved: true}
 	for _, m := range masters {
 		for _, p := range m.peers {
-			if p.counts() {
+			if p.countsAsVoter() {
 				w.add(p, c.trackMaintenance(p))
 			}
 		}
@@ -178,32 +178,32 @@ func (c *Core) maintenanceStamp(m *master) int64 {
 // setMaintenance applies a newer maintenance state, logs the change and sends it to the peers. A duration of 0 ends
 // maintenance.
 func (c *Core) setMaintenance(m *master, state conf.Maintenance, duration time.Duration) {
-	was, wouldEnd := c.inMaintenance(m), m.maintained
-	c.noteMaintenance(m, state, c.now.Mono+duration)
+	was, wouldEnd := c.inMaintenance(m), m.maintenanceUntil
+	c.storeMaintenance(m, state, c.now.Mono+duration)
 	switch {
 	case duration > 0:
 		if !was {
 			c.distrustRestartsSince(m, state.Stamp)
 		}
-		c.logLine(event.LevelWarning, "Maintenance of '"+m.familyName()+"' started for "+strconv.FormatInt(int64(duration/time.Second), 10)+" s by Sentinel "+shortID(state.By))
+		c.logLine(event.LevelWarning, "Maintenance of '"+m.clusterOrMasterName()+"' started for "+strconv.FormatInt(int64(duration/time.Second), 10)+" s by Sentinel "+shortID(state.By))
 	case was:
-		c.logLine(event.LevelWarning, "Maintenance of '"+m.familyName()+"' ended")
+		c.logLine(event.LevelWarning, "Maintenance of '"+m.clusterOrMasterName()+"' ended")
 	}
 	for _, p := range m.peers {
 		// A peer that misses OFF stays in maintenance until the original end.
 		if duration == 0 && (was || state.By == c.myID) {
 			c.trackMaintenance(p).Expires = max(wouldEnd, c.now.Mono+forwarding.Lifetime)
 		}
-		c.tellMaintenance(p)
+		c.sendMaintenance(p)
 	}
 }
 
-// tellMaintenance sends the current state to p with the remaining time, so that clocks
+// sendMaintenance sends the current state to p with the remaining time, so that clocks
 // need not agree. TOLD is answered with OK even if the peer keeps a newer state, so the
 // acknowledgement is the peer's status, requested in the same pipeline.
 //
 // Rule: G-82, B-440.
-func (c *Core) tellMaintenance(p *peer) {
+func (c *Core) sendMaintenance(p *peer) {
 	m := p.of
 	state := &m.options.Maintenance
 	if state.Stamp == 0 {
@@ -213,17 +213,17 @@ func (c *Core) tellMaintenance(p *peer) {
 	if !p.canDeliver(d) {
 		return
 	}
-	left := max(0, ms(m.maintained-c.now.Mono))
+	left := max(0, ms(m.maintenanceUntil-c.now.Mono))
 	c.deliver(p, d,
-		[]string{"SENTINEL", "MAINTENANCE", m.familyName(), "TOLD", strconv.FormatInt(left, 10), strconv.FormatInt(state.Stamp, 10), state.By},
-		[]string{"SENTINEL", "MAINTENANCE", m.familyName()})
+		[]string{"SENTINEL", "MAINTENANCE", m.clusterOrMasterName(), "TOLD", strconv.FormatInt(left, 10), strconv.FormatInt(state.Stamp, 10), state.By},
+		[]string{"SENTINEL", "MAINTENANCE", m.clusterOrMasterName()})
 }
 
-// hearMaintenance applies the state that a peer has sent, if it is newer than this Sentinel's. It replies OK either
+// handlePeerMaintenance applies the state that a peer has sent, if it is newer than this Sentinel's. It replies OK either
 // way.
-func (c *Core) hearMaintenance(id ReqID, m *master, args cmdargs.Maintenance) {
+func (c *Core) handlePeerMaintenance(id ReqID, m *master, args cmdargs.Maintenance) {
 	if args.HasBadValue {
-		c.refuse(id, textNotNumber)
+		c.replyError(id, textNotNumber)
 		return
 	}
 	// The run ID breaks a tie, so that all Sentinels keep the same state.
@@ -242,39 +242,39 @@ func (c *Core) hearMaintenance(id ReqID, m *master, args cmdargs.Maintenance) {
 func (c *Core) resumeMaintenance(m *master) {
 	left := time.Duration(m.options.Maintenance.End-c.now.Wall) * time.Millisecond
 	if m.options.Maintenance.End > 0 && left > 0 {
-		m.maintained = c.now.Mono + min(left, forwarding.MaxMaintenance)
+		m.maintenanceUntil = c.now.Mono + min(left, forwarding.MaxMaintenance)
 	}
 }
 
-// endMaintenance clears and logs maintenance that has expired. It notifies no peer, because each has its own timer.
-func (c *Core) endMaintenance(m *master) {
+// expireMaintenance clears and logs maintenance that has expired. It notifies no peer, because each has its own timer.
+func (c *Core) expireMaintenance(m *master) {
 	if state := m.options.Maintenance; state.End > 0 && !c.inMaintenance(m) {
 		state.End = 0
-		c.noteMaintenance(m, state, m.maintained)
-		c.logLine(event.LevelWarning, "Maintenance of '"+m.familyName()+"' ended")
+		c.storeMaintenance(m, state, m.maintenanceUntil)
+		c.logLine(event.LevelWarning, "Maintenance of '"+m.clusterOrMasterName()+"' ended")
 	}
 }
 
-// noteMaintenance stores and saves a maintenance state. All shards of a cluster share one state.
+// storeMaintenance stores and saves a maintenance state. All shards of a cluster share one state.
 //
 // Rule: CL-6.
-func (c *Core) noteMaintenance(m *master, state conf.Maintenance, until time.Duration) {
+func (c *Core) storeMaintenance(m *master, state conf.Maintenance, until time.Duration) {
 	all := []*master{m}
 	if m.shard != nil {
 		all = m.shard.of.shards
-		m.shard.of.proto.options.Maintenance = state
+		m.shard.of.template.options.Maintenance = state
 	}
 	for _, x := range all {
-		x.options.Maintenance, x.maintained = state, until
-		c.changeMaster(x)
+		x.options.Maintenance, x.maintenanceUntil = state, until
+		c.markMasterChanged(x)
 		c.touch(&x.node)
 	}
 }
 
-// maintenanceDue is when endMaintenance has work to do.
+// maintenanceDue is when expireMaintenance has work to do.
 func (c *Core) maintenanceDue(m *master) time.Duration {
 	if m.options.Maintenance.End > 0 {
-		return m.maintained
+		return m.maintenanceUntil
 	}
 	return farAway
 }
@@ -287,13 +287,13 @@ func (c *Core) showMaintenance(id ReqID, m *master) {
 	known, acknowledged := 1, 1
 	var missing []string
 	for _, p := range m.peers {
-		if p.link.isGosentinel && !p.mute() && p.connected() {
+		if p.link.isGosentinel && !p.isDisplaced() && p.connected() {
 			known++
 		}
-		if !p.counts() {
+		if !p.countsAsVoter() {
 			continue
 		}
-		if d := p.maintenanceDelivery(); d != nil && c.outstanding(m, d) {
+		if d := p.maintenanceDelivery(); d != nil && c.deliveryMatters(m, d) {
 			if ack, reason := c.ackStatus(p, d); d.IsMissing(ack) {
 				missing = append(missing, c.peerReason(p, reason))
 			}
@@ -311,7 +311,7 @@ func (c *Core) showMaintenance(id ReqID, m *master) {
 	t := c.printer()
 	t.StartRow()
 	t.Str("maintenance", yesNo(on))
-	t.Int("remaining-ms", max(0, ms(m.maintained-c.now.Mono)))
+	t.Int("remaining-ms", max(0, ms(m.maintenanceUntil-c.now.Mono)))
 	t.Int("since-ms", since)
 	t.Str("by", state.By)
 	t.Int("sentinels", int64(known))

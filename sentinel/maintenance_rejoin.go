@@ -15,9 +15,9 @@ import (
 
 // reportedServers returns m and then its replicas, with only what their INFO says.
 func (c *Core) reportedServers(m *master) []bestcopy.Server {
-	servers := []bestcopy.Server{c.row(&m.instance, c.replicaName(m.addr))}
+	servers := []bestcopy.Server{c.copyTableRow(&m.instance, c.replicaName(m.addr))}
 	for _, r := range m.replicas {
-		servers = append(servers, c.row(&r.instance, r.name))
+		servers = append(servers, c.copyTableRow(&r.instance, r.name))
 	}
 	return servers
 }
@@ -39,15 +39,15 @@ func (i *instance) restartedUnassigned() bool {
 
 // lostItsMaster reports whether a restart, a failover or the master's new IP, and not an operator, explains that r is stray.
 func (r *replica) lostItsMaster() bool {
-	missedFailover := r.role == replication.Replica && r.joinedAt == never && slices.ContainsFunc(r.of.former, r.followsAddr)
+	missedFailover := r.role == replication.Replica && r.joinedAt == never && slices.ContainsFunc(r.of.formerAddrs, r.followsAddr)
 	return r.restartedUnassigned() || missedFailover || r.role == replication.Replica && r.followsFormerIP()
 }
 
-// maintenanceLeaves reports whether maintenance keeps this Sentinel from pointing the stray replica r to m. It does if
+// maintenanceForbidsRepoint reports whether maintenance keeps this Sentinel from pointing the stray replica r to m. It does if
 // an operator may have moved r deliberately, or if a full sync from m could lose data.
 //
 // Rule: G-81, G-100.
-func (c *Core) maintenanceLeaves(m *master, r *replica) bool {
+func (c *Core) maintenanceForbidsRepoint(m *master, r *replica) bool {
 	switch {
 	case !c.inMaintenance(m), r.info.Detached(): // only Sentinels detach replicas
 		return false
@@ -78,12 +78,12 @@ func (m *master) hasDataOf(r *replica) bool {
 //
 // Rule: G-81, G-101.
 func (c *Core) maintenanceHold(m *master) time.Duration {
-	if !c.inMaintenance(m) || !m.restartedUnassigned() || c.comebackObstacle(m, c.automaticDecision(m)) != "" {
-		return m.maintained
+	if !c.inMaintenance(m) || !m.restartedUnassigned() || c.rejoinObstacle(m, c.automaticDecision(m)) != "" {
+		return m.maintenanceUntil
 	}
 	// The peers may remember an import that this Sentinel forgot when it restarted. They then refuse every vote.
 	if m.election.lost >= refusedElections {
-		return min(m.election.lastAttempt+refusedPause, m.maintained)
+		return min(m.election.lastAttempt+refusedPause, m.maintenanceUntil)
 	}
 	return m.process.seenAt
 }
@@ -96,9 +96,9 @@ const (
 
 func (c *Core) isHeldByMaintenance(m *master) bool { return c.now.Mono < c.maintenanceHold(m) }
 
-// comebackObstacle returns why d must not be carried out during maintenance, or "". m has restarted without a role, and
+// rejoinObstacle returns why d must not be carried out during maintenance, or "". m has restarted without a role, and
 // may get a replacement or its role back only if that loses no data and undoes nothing that an operator did.
-func (c *Core) comebackObstacle(m *master, d *decision) string {
+func (c *Core) rejoinObstacle(m *master, d *decision) string {
 	comeback := bestcopy.Comeback{
 		Servers: c.reportedServers(m), Chosen: bestcopy.None, WasImporting: m.copies.wasImporting,
 		History: &m.copies.history, Superseded: m.supersededReplicas(), HasGroupID: m.hasGroupID(),
@@ -110,7 +110,7 @@ func (c *Core) comebackObstacle(m *master, d *decision) string {
 		comeback.IsComplete = sawMaster && (d.sync.Basis == syncrep.Complete || d.sync.Basis == syncrep.DurableMaster)
 	}
 	for _, r := range m.replicas {
-		if !r.reportedOnThisConnection() || !r.stray() {
+		if !r.reportedOnThisConnection() || !r.isStray() {
 			continue
 		}
 		// If no restart, failover or Sentinel explains the replica's state, an operator has moved it.
@@ -155,12 +155,12 @@ func (m *master) mayBePromotedReplica(r *replica) bool {
 func (c *Core) maintenanceForbids(m *master, d *decision) bool {
 	f := &m.failover
 	switch {
-	case !c.inMaintenance(m), f.kind.isManual(), f.sentOne:
+	case !c.inMaintenance(m), f.kind.isManual(), f.promotionWasSent:
 		return false
 	case m.restartedUnassigned():
-		return c.comebackObstacle(m, d) != ""
+		return c.rejoinObstacle(m, d) != ""
 	}
-	return f.kind == automatic || m.copies.wasImporting
+	return f.kind == kindAutomatic || m.copies.wasImporting
 }
 
 // maintenanceRefusesVote reports whether the candidate p, which may be nil, gets no vote because of maintenance.

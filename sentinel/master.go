@@ -24,9 +24,9 @@ type master struct {
 	options conf.Options // as configured
 	derivedOptions
 
-	replicas   []*replica
-	peers      []*peer
-	renumbered bool // a replica's IP has changed, so two replicas may now be the same server
+	replicas         []*replica
+	peers            []*peer
+	replicaIPChanged bool // a replica's IP has changed, so two replicas may now be the same server
 
 	monitoredSince time.Duration // when this process began to monitor it
 	// addrIsSeed says that only the configuration file names addr as the master (M-56).
@@ -48,41 +48,41 @@ type master struct {
 
 	queuedForElection bool // it is in Core.admission
 
-	election      election
-	failover      failover
-	retry         masterRetry
-	switched      switched
-	failovers     status.FailoverCounts
-	findings      findingSchedule
-	sync          syncState
-	openReport    *outage.Report // of an outage or a change in progress; nil = none
-	leases        *leases        // the proxy leases under its name; nil = no proxy has requested one
-	proxiedUntil  time.Duration  // until when it counts as having proxies (P-29); 0 = no proxy is known
-	fleet         diagnose.Fleet
-	told          ratelimit.Bucket // limits the configurations adopted from hellos
-	answers       ratelimit.Bucket // limits the hellos published in response to outdated ones
-	admitted      ratelimit.Bucket // limits the peers added from hellos
-	lastPromotion promotedConfig
-	view          clientView
-	guide         *guide          // the server it replicates from, as last queried; nil = never (E-81)
-	applicants    []*guide        // registered servers that are being checked (M-3)
-	maintained    time.Duration   // end of maintenance mode, which suspends automatic failover (G-80); 0 = off
-	switches      []time.Duration // times of its recent switches, oldest first (G-83)
-	badHellos     diagnose.BadHellos
-	otherClock    hello.Clock // of a Sentinel that is behind and whose hellos are dropped (G-97)
+	election         election
+	failover         failover
+	retry            masterRetry
+	switched         switched
+	failovers        status.FailoverCounts
+	findings         findingSchedule
+	sync             syncState
+	openReport       *outage.Report // of an outage or a change in progress; nil = none
+	leases           *leases        // the proxy leases under its name; nil = no proxy has requested one
+	proxiedUntil     time.Duration  // until when it counts as having proxies (P-29); 0 = no proxy is known
+	fleet            diagnose.Fleet
+	configLimit      ratelimit.Bucket // limits the configurations adopted from hellos
+	helloReplyLimit  ratelimit.Bucket // limits the hellos published in response to outdated ones
+	newPeerLimit     ratelimit.Bucket // limits the peers added from hellos
+	lastPromotion    promotedConfig
+	view             clientView
+	upstreamProbe    *serverProbe    // the server it replicates from, as last queried; nil = never (E-81)
+	applicants       []*serverProbe  // registered servers that are being checked (M-3)
+	maintenanceUntil time.Duration   // end of maintenance mode, which suspends automatic failover (G-80); 0 = off
+	switches         []time.Duration // times of its recent switches, oldest first (G-83)
+	badHellos        diagnose.BadHellos
+	otherClock       hello.Clock // of a Sentinel that is behind and whose hellos are dropped (G-97)
 
 	serverReports
 
 	copies        copyMemory         // what is known about the group's data (D-2)
-	former        []replication.Addr // its previous addresses, oldest first
+	formerAddrs   []replication.Addr // its previous addresses, oldest first
 	forgotten     []replication.Addr // replicas that a RESET has removed, until it replies to INFO (G-62)
 	lostWrites    lostWrites
 	unlistedUntil time.Duration // replies show no replicas or peers before this; see listedReplicas
 
 	repointState
 	handoverState
-	disputed   time.Duration // since when a peer announces another address in this config epoch (E-80); never = none does
-	badReplica string        // the last listed replica host that was invalid, so that it is logged once
+	disputedSince time.Duration // since when a peer announces another address in this config epoch (E-80); never = none does
+	badReplica    string        // the last listed replica host that was invalid, so that it is logged once
 
 	// syncStuckAt is when a group that is blocked or activating becomes a finding; 0 = it is neither.
 	syncStuckAt time.Duration
@@ -101,7 +101,7 @@ type derivedOptions struct {
 	rebootDownAfter  time.Duration     // 0 = off
 	refusedAfter     time.Duration     // 0 = off
 	unreachableAfter time.Duration     // 0 = off
-	words            map[string]string // renamed commands, keyed by the standard name in upper case
+	renamedCommands  map[string]string // renamed commands, keyed by the standard name in upper case
 }
 
 // voters returns the number of Sentinels, including this one, from which the majority is computed. Expected Sentinels
@@ -114,7 +114,7 @@ func (m *master) voters() int { return max(m.knownVoters(), m.expectedSentinels(
 func (m *master) knownVoters() int {
 	n := 1
 	for _, p := range m.peers {
-		if p.counts() {
+		if p.countsAsVoter() {
 			n++
 		}
 	}
@@ -125,48 +125,48 @@ func (m *master) timing(c *Core) quorum.Timing {
 	return quorum.Timing{ElectionTimeout: c.params.ElectionTimeout, FailoverTimeout: m.failoverTimeout}
 }
 
-// current returns the address that is announced to clients and peers. Once a promotion is confirmed, that is the
+// announcedAddr returns the address that is announced to clients and peers. Once a promotion is confirmed, that is the
 // promoted replica's, although m.addr changes only at the end of the failover.
 //
 // Rule: B-402.
-func (m *master) current() replication.Addr { return m.currentInstance().addr }
+func (m *master) announcedAddr() replication.Addr { return m.announcedInstance().addr }
 
-func (m *master) currentInstance() *instance {
+func (m *master) announcedInstance() *instance {
 	if m.failover.promoted != nil && m.failover.state >= stateReconfSlaves {
 		return &m.failover.promoted.instance
 	}
 	return &m.instance
 }
 
-// rename returns the name under which m's servers accept a command, given in upper case (SENTINEL rename-command).
+// commandName returns the name under which m's servers accept a command, given in upper case (SENTINEL rename-command).
 //
 // Rule: B-124.
-func (m *master) rename(command string) string {
-	if word, ok := m.words[command]; ok {
+func (m *master) commandName(command string) string {
+	if word, ok := m.renamedCommands[command]; ok {
 		return word
 	}
 	return command
 }
 
-// derive recomputes derivedOptions, and must follow every change of the options. If a command is renamed twice, the
+// deriveOptions recomputes derivedOptions, and must follow every change of the options. If a command is renamed twice, the
 // first entry applies.
-func (m *master) derive() {
+func (m *master) deriveOptions() {
 	o := &m.options
-	m.downAfter, m.failoverTimeout, m.rebootDownAfter = span(o.DownAfter), span(o.FailoverTimeout), span(o.RebootDownAfter)
-	if m.refusedAfter = span(o.RefusedAfter); m.refusedAfter > 0 {
-		m.refusedAfter = max(m.refusedAfter, refusedLeast)
+	m.downAfter, m.failoverTimeout, m.rebootDownAfter = capDuration(o.DownAfter), capDuration(o.FailoverTimeout), capDuration(o.RebootDownAfter)
+	if m.refusedAfter = capDuration(o.RefusedAfter); m.refusedAfter > 0 {
+		m.refusedAfter = max(m.refusedAfter, minRefusedAfter)
 	}
-	m.unreachableAfter = span(o.UnreachableAfter)
-	m.words = nil
+	m.unreachableAfter = capDuration(o.UnreachableAfter)
+	m.renamedCommands = nil
 	for _, r := range o.Renames {
 		command := strings.ToUpper(r.Old)
-		if _, ok := m.words[command]; ok {
+		if _, ok := m.renamedCommands[command]; ok {
 			continue
 		}
-		if m.words == nil {
-			m.words = map[string]string{}
+		if m.renamedCommands == nil {
+			m.renamedCommands = map[string]string{}
 		}
-		m.words[command] = r.New
+		m.renamedCommands[command] = r.New
 	}
 }
 
@@ -202,7 +202,7 @@ func (m *master) eachInstance(f func(*instance)) {
 // masterNode is the scheduler node for decisions about the whole group: ODOWN, queries to peers, elections and
 // failover steps. The master's instance is a separate node, which only monitors that server.
 type masterNode struct {
-	place
+	scheduleEntry
 	m *master
 }
 
@@ -216,15 +216,15 @@ func (w *masterNode) act(c *Core) {
 		c.reviewCopies(m)
 	}
 	// Evaluate ODOWN first, because it decides whether an election may start.
-	c.judgeODown(m)
-	c.judgeShard(m)
-	c.endMaintenance(m)
+	c.updateODown(m)
+	c.updateShardHold(m)
+	c.expireMaintenance(m)
 	c.resolveSettingNames(m)
 	if c.tilt {
 		return
 	}
 	// This precedes the election, so that one can start in the same step in which discovery completes.
-	c.discover(m)
+	c.updateDiscovery(m)
 	c.applyDeclared(m)
 	c.stepDiskSwitchover(m)
 	c.stepFailback(m)
@@ -232,7 +232,7 @@ func (w *masterNode) act(c *Core) {
 	c.stepElection(m)
 	c.stepFailover(m)
 	// This follows the election, so that a new candidate requests votes in the same step (E-15).
-	c.askPeers(m)
+	c.queryPeers(m)
 	c.reportAbandoned(m)
 	c.stepResendsAndFindings(m)
 }
@@ -242,5 +242,5 @@ func (w *masterNode) due(c *Core) time.Duration {
 	if c.tilt {
 		return c.maintenanceDue(m)
 	}
-	return min(c.maintenanceDue(m), c.askDue(m), c.odownDue(m), c.electionDue(m), c.failoverDue(m), m.findings.next, m.sync.next, m.copiesDue())
+	return min(c.maintenanceDue(m), c.peerQueriesDue(m), c.odownDue(m), c.electionDue(m), c.failoverDue(m), m.findings.next, m.sync.next, m.copiesDue())
 }

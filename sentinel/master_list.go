@@ -42,34 +42,34 @@ func (c *Core) newMaster(name string, addr replication.Addr, options conf.Option
 		shard:          sh,
 		options:        options,
 		odownState:     odownState{odownSince: never},
-		disputed:       never,
-		handoverState:  handoverState{abortedAt: never},
-		repointState:   repointState{restUntil: never},
+		disputedSince:  never,
+		handoverState:  handoverState{abortSentAt: never},
+		repointState:   repointState{repointUntil: never},
 		monitoredSince: c.now.Mono,
 		ballot:         quorum.Restore(c.now.Mono, c.epoch, false),
 		switched:       switched{at: never},
 		leases:         c.leases[name],
 	}
-	m.derive()
+	m.deriveOptions()
 	m.sync.record, _ = syncrep.Parse(options.SyncRecord) // conf has checked it
 	m.sync.target, m.sync.next = m.sync.record.Replicas, farAway
 	m.instance = newInstance(c, kindMaster, m, addr)
 	m.name = name
 	m.role = replication.Master
-	m.info = unreported()
+	m.info = defaultInfo()
 	m.node.m = m
-	m.findings.next = c.now.Mono + findEvery + pacing.Phase(findEvery, uint64(len(c.masters))) // spreads the checks of many masters
+	m.findings.next = c.now.Mono + findingsPeriod + pacing.Phase(findingsPeriod, uint64(len(c.masters))) // spreads the checks of many masters
 	m.election.reset()
 	m.discovery.reset(c.now.Mono)
 	return m
 }
 
-// load adds a master from the saved state, or returns an error for a duplicate name or an address that the settings do
+// loadMaster adds a master from the saved state, or returns an error for a duplicate name or an address that the settings do
 // not allow. It skips duplicate replicas and peers, and a peer with this Sentinel's own run ID.
 //
 // Rule: B-1104, C-52, E-18, E-21, E-24.
-func (c *Core) load(f *conf.Master, sh *shard) error {
-	addr, ok := c.address(f.Addr.Host, f.Addr.Port)
+func (c *Core) loadMaster(f *conf.Master, sh *shard) error {
+	addr, ok := c.addressOrLookup(f.Addr.Host, f.Addr.Port)
 	if !ok {
 		return fmt.Errorf("master %s: invalid address %s", f.Name, replication.Join(f.Addr.Host, f.Addr.Port))
 	}
@@ -83,7 +83,7 @@ func (c *Core) load(f *conf.Master, sh *shard) error {
 	c.loadHistory(m)
 	c.loadLostWrites(m)
 	for _, r := range f.Replicas {
-		addr, ok := c.address(r.Host, r.Port)
+		addr, ok := c.addressOrLookup(r.Host, r.Port)
 		if !ok {
 			return fmt.Errorf("master %s: invalid replica address %s", f.Name, replication.Join(r.Host, r.Port))
 		}
@@ -94,7 +94,7 @@ func (c *Core) load(f *conf.Master, sh *shard) error {
 	c.loadFormerMasters(m)
 	c.loadAdoptedFrom(m)
 	for _, p := range f.Sentinels {
-		addr, ok := c.address(p.Addr.Host, p.Addr.Port)
+		addr, ok := c.addressOrLookup(p.Addr.Host, p.Addr.Port)
 		if !ok {
 			return fmt.Errorf("master %s: invalid sentinel address %s", f.Name, replication.Join(p.Addr.Host, p.Addr.Port))
 		}
@@ -102,7 +102,7 @@ func (c *Core) load(f *conf.Master, sh *shard) error {
 			continue
 		}
 		// A saved peer always counts as a voter. Otherwise a forged hello could lower the majority (E-6).
-		c.newPeer(m, addr, p.RunID).vouch()
+		c.newPeer(m, addr, p.RunID).markAsVoter()
 		// The saved peers already define the majority, so elections need not wait for discovery (W-35).
 		m.discovery.skip()
 	}
@@ -119,7 +119,7 @@ func (c *Core) newReplica(m *master, addr replication.Addr) *replica {
 	r.replica = r
 	r.name = c.replicaName(addr)
 	r.role = replication.Replica
-	r.info = unreported()
+	r.info = defaultInfo()
 	c.attachNewLink(&r.instance)
 	m.replicas = append(m.replicas, r)
 	m.invalidateSaved()
@@ -142,15 +142,15 @@ func (c *Core) newPeer(m *master, addr replication.Addr, runID string) *peer {
 	invariant.That(runID != c.myID, "E-6", "adding this Sentinel as its own peer")
 	invariant.That(m.findPeer(runID) == nil, "B-430", "peer %s of %s is already known", runID, m.name)
 	p := &peer{
-		asksAt: never, disputeAt: never,
-		lastHello:   lastHello{heardAt: c.now.Mono, agreedAt: never},
-		peerOpinion: peerOpinion{answeredAt: c.now.Mono, askedAt: never, voteReply: noVoteReply()},
+		queryReceivedAt: never, disputeAt: never,
+		lastHello:   lastHello{helloReceivedAt: c.now.Mono, agreedAt: never},
+		peerOpinion: peerOpinion{opinionAt: c.now.Mono, queriedAt: never, voteReply: noVoteReply()},
 	}
 	p.instance = newInstance(c, kindPeer, m, addr)
 	p.peer = p
 	p.name, p.runID = runID, runID
 	c.joinPeerLink(p)
-	p.vouched = p.link.proof == proofGiven || p.link.proof == proofDenied
+	p.isEstablished = p.link.proof == proofConfirmed || p.link.proof == proofUnavailable
 	m.peers = append(m.peers, p)
 	// The new peer may know further Sentinels, so discovery is incomplete until it has listed them (E-18).
 	m.discovery.reopen()
@@ -161,17 +161,17 @@ func (c *Core) newPeer(m *master, addr replication.Addr, runID string) *peer {
 	return p
 }
 
-// retire stops monitoring an instance and removes it from its link.
-func (c *Core) retire(i *instance) {
+// stopMonitoring stops monitoring an instance and removes it from its link.
+func (c *Core) stopMonitoring(i *instance) {
 	c.leaveLink(i)
-	c.dismiss(i)
+	c.unscheduleInstance(i)
 }
 
-// dismiss removes an instance from the scheduler and the DNS cache. It leaves the link alone, which another instance
+// unscheduleInstance removes an instance from the scheduler and the DNS cache. It leaves the link alone, which another instance
 // may have taken over.
-func (c *Core) dismiss(i *instance) {
+func (c *Core) unscheduleInstance(i *instance) {
 	c.unbindName(i)
-	c.drop(i)
+	c.unschedule(i)
 }
 
 // removeMaster stops monitoring m, publishes -monitor, and discards its replicas and peers.
@@ -179,16 +179,16 @@ func (c *Core) dismiss(i *instance) {
 // Rule: K-2.9.
 func (c *Core) removeMaster(m *master) {
 	invariant.That(c.byName[m.name] == m, "K-2.9", "removing %s, which is not monitored", m.name)
-	c.change() // first, so that the effects below wait for the write and reveal nothing that a crash would undo
+	c.markChanged() // first, so that the effects below wait for the write and reveal nothing that a crash would undo
 	c.emit(Show{Master: m.name, Gone: true})
 	c.event(event.MonitorEnd, &m.instance, "")
 	if m.leases != nil {
 		c.touch(m.leases)
 	}
-	c.endAck(m)
+	c.releaseSwitchover(m)
 	c.reattachBeforeForgetting(m)
-	m.eachInstance(c.retire)
-	c.drop(&m.node)
+	m.eachInstance(c.stopMonitoring)
+	c.unschedule(&m.node)
 	c.byAddr.Remove(m, m.addr)
 	delete(c.byName, m.name)
 	c.masters = slices.DeleteFunc(c.masters, func(x *master) bool { return x == m })
@@ -207,12 +207,12 @@ func (c *Core) resetMaster(m *master) {
 		c.endFailover(m, false)
 	}
 	c.reattachBeforeForgetting(m)
-	m.forgotten = append(m.forgotten, m.addresses()...)
+	m.forgotten = append(m.forgotten, m.replicaAddresses()...)
 	for _, r := range m.replicas {
-		c.retire(&r.instance)
+		c.stopMonitoring(&r.instance)
 	}
 	for _, p := range m.peers {
-		c.retire(&p.instance)
+		c.stopMonitoring(&p.instance)
 	}
 	m.replicas, m.peers = nil, nil
 	m.unlistedUntil = c.now.Mono + unlistedAfterReset
@@ -296,28 +296,28 @@ func ms(d time.Duration) int64 { return d.Milliseconds() }
 // removeReplica stops monitoring r and saves the change.
 func (c *Core) removeReplica(m *master, r *replica) {
 	m.replicas = slices.DeleteFunc(m.replicas, func(x *replica) bool { return x == r })
-	c.retire(&r.instance)
-	c.changeMaster(m)
+	c.stopMonitoring(&r.instance)
+	c.markMasterChanged(m)
 	c.touch(&m.node)
 }
 
-// endName withdraws the name of a shard that is being renamed; giveName must follow. Clients see one master removed
+// withdrawShardName withdraws the name of a shard that is being renamed; assignShardName must follow. Clients see one master removed
 // and another added.
-func (c *Core) endName(m *master) {
-	c.changeMaster(m)
+func (c *Core) withdrawShardName(m *master) {
+	c.markMasterChanged(m)
 	c.emit(Show{Master: m.name, Gone: true})
 	c.event(event.MonitorEnd, &m.instance, "")
 	delete(c.byName, m.name)
 }
 
-// giveName completes the renaming of a shard, and announces the new name to clients and peers.
-func (c *Core) giveName(m *master, name string) {
+// assignShardName completes the renaming of a shard, and announces the new name to clients and peers.
+func (c *Core) assignShardName(m *master, name string) {
 	m.name = name
 	c.bindLeases(m)
 	c.byName[name] = m
 	c.publishView(m)
 	c.announceMonitor(m)
-	c.helloAll(m)
+	c.broadcastHello(m)
 }
 
 // renameReplica updates the name of a replica whose address has changed.

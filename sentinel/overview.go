@@ -43,29 +43,29 @@ func (c *Core) Overview(name string) (status.Overview, bool) {
 func (c *Core) overview(m *master) status.Overview {
 	verdict, why := c.verdict(m)
 	o := status.Overview{
-		Name: m.name, State: c.stateOf(m), Ready: verdict == status.VerdictReady, Verdict: verdict, Why: why,
-		Address: c.replicaName(m.current()), RunID: m.currentInstance().runID, Epoch: uint64(m.configEpoch),
-		Replicas: len(m.replicas), Sentinels: len(m.peers) + 1, Usable: c.usable(m),
+		Name: m.name, State: c.masterState(m), Ready: verdict == status.VerdictReady, Verdict: verdict, Why: why,
+		Address: c.replicaName(m.announcedAddr()), RunID: m.announcedInstance().runID, Epoch: uint64(m.configEpoch),
+		Replicas: len(m.replicas), Sentinels: len(m.peers) + 1, Usable: c.usableSentinels(m),
 		Needed: quorum.Need(m.voters(), m.options.Quorum), Quorum: m.options.Quorum,
 		LastPongMS: ms(c.now.Mono - m.link.lastOK), SwitchedAt: m.switched.wall, Maintenance: c.inMaintenance(m),
 		MaintenanceIneffective: c.inMaintenance(m) && !c.maintenanceEffective(m),
 		SDown:                  m.sdown, ODown: m.odown, Failing: m.failover.state != stateNone, OKSentinels: 1, LeaderEpoch: uint64(m.ballot.Epoch),
 		DownAfterMS: ms(m.options.DownAfter), TimeoutMS: ms(m.options.FailoverTimeout), ParallelSyncs: m.options.ParallelSyncs,
-		RTTMicros: m.link.rtt.Microseconds(), Addr: m.current().WithAlias(""), Voters: m.voters(),
+		RTTMicros: m.link.rtt.Microseconds(), Addr: m.announcedAddr().WithAlias(""), Voters: m.voters(),
 	}
 	if m.shard != nil {
-		o.Cluster = m.familyName()
+		o.Cluster = m.clusterOrMasterName()
 	}
-	o.PeersRejecting, o.PeersAwaited = c.acceptance(m)
+	o.PeersRejecting, o.PeersAwaited = c.credentialAcceptance(m)
 	o.Recognition = m.recognition()
 	o.Sync = c.syncReport(m)
-	o.Reachability = c.reachability(m.currentInstance())
-	o.Resources, o.Health = m.currentInstance().resources(), status.HealthOf(c.serverProblems(m))
-	o.Problems = c.problems(append(c.findings(m), c.ownFindings()...))
+	o.Reachability = c.reachability(m.announcedInstance())
+	o.Resources, o.Health = m.announcedInstance().resources(), status.HealthOf(c.serverProblems(m))
+	o.Problems = c.publicProblems(append(c.findings(m), c.ownFindings()...))
 	o.Failovers = m.failovers
 	o.Journal = m.journalReach()
 	if verdict == status.VerdictNotReady {
-		o.NotReadyReason = c.notReady(m)
+		o.NotReadyReason = c.notReadyReason(m)
 	}
 	d := c.decision(m)
 	for k, r := range m.replicas {
@@ -86,11 +86,11 @@ func (c *Core) overview(m *master) status.Overview {
 	}
 	reply := c.quorumReply(m)
 	o.Quorate, o.QuorateOK = reply.Str, reply.Kind != resp.Error
-	service := c.service(m, o.Ready)
+	service := c.serviceFacts(m, o.Ready)
 	o.SpareHosts = service.SpareHosts
 	causes := withoutDerivedHostLoss(m, o)
 	o.Diagnosis = causes.Diagnose(&status.Explanation{
-		Service: service, Group: m.familyName(), Deployment: c.advised(m).Deployment, ConnectionErrors: c.connectionErrors(m),
+		Service: service, Group: m.clusterOrMasterName(), Deployment: c.adviceGroup(m).Deployment, ConnectionErrors: c.connectionErrors(m),
 	})
 	return o
 }
@@ -117,8 +117,8 @@ func (c *Core) syncReport(m *master) *status.SyncStatus {
 	return &status
 }
 
-// stateOf returns the state of m for the API. TILT takes precedence, because it suspends failure detection.
-func (c *Core) stateOf(m *master) string {
+// masterState returns the state of m for the API. TILT takes precedence, because it suspends failure detection.
+func (c *Core) masterState(m *master) string {
 	switch {
 	case c.tilt:
 		return "tilt"
@@ -156,10 +156,10 @@ func (c *Core) Detail(name string) (status.Detail, bool) {
 	if m.shard == nil {
 		d.Options[conf.SyncReplicasOption] = itoa(m.options.SyncReplicas)
 	}
-	standings := c.standings(m)
+	standings := c.replicaVerdicts(m)
 	for i := range standings {
 		r := m.replicaNamed(standings[i].Replica)
-		x := status.ReplicaDetail{Standing: standings[i], State: r.condition(), LinkUp: r.info.LinkUp, Announced: r.isAnnounced(), Addr: r.addr.WithAlias("")}
+		x := status.ReplicaDetail{Standing: standings[i], State: r.stateName(), LinkUp: r.info.LinkUp, Announced: r.isAnnounced(), Addr: r.addr.WithAlias("")}
 		x.Reachability = c.reachability(&r.instance)
 		x.Resources = r.resources()
 		x.FollowsMaster = c.followsCurrentMaster(r)
@@ -190,23 +190,23 @@ func (c *Core) followsCurrentMaster(r *replica) bool {
 	if r.role != replication.Replica {
 		return false
 	}
-	if r.followsAddr(m.current()) {
+	if r.followsAddr(m.announcedAddr()) {
 		return true
 	}
 	// r may know the master by another address. The evidence for that is about m, so a promotion outdates it.
-	return m.currentInstance() == &m.instance && (m.serves(r) || c.followsAlias(m, r))
+	return m.announcedInstance() == &m.instance && (m.confirmsReplica(r) || c.followsAlias(m, r))
 }
 
 func (c *Core) peerDetail(p *peer) status.PeerDetail {
 	x := status.PeerDetail{
-		Address: c.replicaName(p.addr), RunID: p.runID, Kind: "original", State: p.condition(),
-		PongAgeMS: ms(c.now.Mono - p.link.lastOK), HelloAgeMS: ms(c.now.Mono - p.heardAt), SaysDown: p.saysDown(c), Counts: p.counts(),
+		Address: c.replicaName(p.addr), RunID: p.runID, Kind: "original", State: p.stateName(),
+		PongAgeMS: ms(c.now.Mono - p.link.lastOK), HelloAgeMS: ms(c.now.Mono - p.helloReceivedAt), SaysDown: p.reportsDown(c), Counts: p.countsAsVoter(),
 	}
 	if p.link.isGosentinel {
 		x.Kind = "gosentinel"
 	}
 	x.Reachability = c.reachability(&p.instance)
-	x.Flags = string(c.printer().flags(nil, &p.instance))
+	x.Flags = string(c.printer().appendFlags(nil, &p.instance))
 	leader, epoch := p.voteAt(c, c.now.Mono)
 	x.Vote, x.VoteEpoch = string(leader), uint64(epoch)
 	return x
@@ -219,7 +219,7 @@ func (c *Core) peerDetail(p *peer) status.PeerDetail {
 func (c *Core) ReportingPeers(name string) map[string]string {
 	addresses := map[string]string{}
 	for _, m := range c.masters {
-		if name != "" && m.name != name && m.familyName() != name {
+		if name != "" && m.name != name && m.clusterOrMasterName() != name {
 			continue
 		}
 		for _, p := range m.peers {
@@ -231,8 +231,8 @@ func (c *Core) ReportingPeers(name string) map[string]string {
 	return addresses
 }
 
-// condition returns the state of a replica or peer for the API.
-func (i *instance) condition() string {
+// stateName returns the state of a replica or peer for the API.
+func (i *instance) stateName() string {
 	switch {
 	case i.sdown:
 		return "suspected"

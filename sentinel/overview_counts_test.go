@@ -49,7 +49,7 @@ func TestFailedPromotionCountsWhileTheMasterIsDown(t *testing.T) {
 	require.Equal(t, stateWaitPromotion, m.failover.state)
 	require.Zero(t, w.c.overview(m).Failovers)
 
-	w.c.tryNext(m, "it rejected the command")
+	w.c.abandonPromotion(m, "it rejected the command")
 	require.True(t, m.sdown)
 	require.Equal(t, status.FailoverCounts{Failed: 1}, w.c.overview(m).Failovers)
 }
@@ -59,7 +59,7 @@ func TestFirstElectionOfANewGroupIsNoFailedFailover(t *testing.T) {
 	w := alone(t, 1)
 	m := w.c.masters[0]
 	m.openReport = outage.Open(w.c.now.Mono, outage.Start{IsStartup: true})
-	w.c.noGoodReplica(m)
+	w.c.abortWithoutReplica(m)
 	require.Zero(t, w.c.overview(m).Failovers)
 }
 
@@ -67,7 +67,7 @@ func TestFirstElectionOfANewGroupIsNoFailedFailover(t *testing.T) {
 func TestSplitVoteIsNoFailedFailover(t *testing.T) {
 	w := alone(t, 1)
 	m := w.c.masters[0]
-	w.c.lostElection(m)
+	w.c.endLostElection(m)
 	require.Zero(t, w.c.overview(m).Failovers)
 }
 
@@ -82,7 +82,7 @@ func TestSwitchByAPeerOutdatesTheOwnDuration(t *testing.T) {
 	require.True(t, led.Measured)
 	require.GreaterOrEqual(t, led.Duration, 40*time.Millisecond)
 
-	w.c.saySwitchHeard(m, endpointText{"10.0.0.1", 6379})
+	w.c.publishPeerSwitch(m, endpointText{"10.0.0.1", 6379})
 	require.Equal(t, status.FailoverCounts{Switched: 2, Unplanned: 1, Measured: true, Duration: led.Duration}, w.c.overview(m).Failovers)
 }
 
@@ -90,11 +90,11 @@ func TestSwitchByAPeerOutdatesTheOwnDuration(t *testing.T) {
 //
 // Rule: O-24b.
 func TestSplitVoteWithoutAnOutageFailsOnlyARequest(t *testing.T) {
-	for kind, want := range map[failoverKind]uint64{automatic: 0, ofHandover: 0, ofDispute: 0, byHand: 1, coordinated: 1} {
+	for kind, want := range map[failoverKind]uint64{kindAutomatic: 0, kindAdoption: 0, kindDispute: 0, kindManual: 1, kindCoordinated: 1} {
 		w := alone(t, 1)
 		m := w.c.masters[0]
 		m.sdown, m.failover.kind = false, kind
-		w.c.lostElection(m)
+		w.c.endLostElection(m)
 		require.Equal(t, want, w.c.overview(m).Failovers.Failed, kind)
 	}
 }

@@ -12,33 +12,33 @@ import (
 	"gosentinel/sentinel/internal/hello"
 )
 
-// introduce returns the peer that sent h, after adding or moving it if necessary. It returns nil if the sender is
+// findOrAddPeer returns the peer that sent h, after adding or moving it if necessary. It returns nil if the sender is
 // unknown and cannot be added. from is the server whose channel carried h, or nil for a hello sent directly.
 //
 // Rule: B-430, E-6.
-func (c *Core) introduce(m *master, h hello.Message, from *instance) *peer {
-	at, ok := c.addressAsKnown(h.IP, h.Port)
+func (c *Core) findOrAddPeer(m *master, h hello.Message, from *instance) *peer {
+	at, ok := c.cachedAddress(h.IP, h.Port)
 	p := m.findPeer(h.RunID)
 	switch {
 	// The address is unusable, but the rest of a known peer's hello still counts.
 	case !ok:
 		return p
 	case p != nil && p.addr.Same(at):
-		p.claim, p.link.namedAt = claimed{}, c.now.Mono
+		p.claim, p.link.addressAnnouncedAt = addressClaim{}, c.now.Mono
 		return p
 	case p != nil:
-		c.hearMove(m, p, h, at, from)
+		c.handlePeerMove(m, p, h, at, from)
 		return p
 	}
-	return c.admit(m, h, at, from)
+	return c.addPeerFromHello(m, h, at, from)
 }
 
-// admit adds the sender of h as a peer at the address at, and returns it, or nil if it drops the hello. The new peer
+// addPeerFromHello adds the sender of h as a peer at the address at, and returns it, or nil if it drops the hello. The new peer
 // replaces an unproven one at that address or, at the limit, one that has never replied. A dropped hello causes no
 // name lookup and leaves no state, because any client that may publish can forge one.
 //
 // Rule: B-430, E-6.
-func (c *Core) admit(m *master, h hello.Message, at replication.Addr, from *instance) *peer {
+func (c *Core) addPeerFromHello(m *master, h hello.Message, at replication.Addr, from *instance) *peer {
 	var replaced *peer
 	if k := slices.IndexFunc(m.peers, func(other *peer) bool { return other.addr.Same(at) }); k >= 0 {
 		replaced = m.peers[k]
@@ -49,18 +49,18 @@ func (c *Core) admit(m *master, h hello.Message, at replication.Addr, from *inst
 		c.dropHello(&h, from, "another Sentinel replies at its address")
 		return nil
 	case replaced == nil && len(m.peers) >= maxPeers:
-		replaced = c.dispensable(m)
+		replaced = c.evictablePeer(m)
 		if replaced == nil {
 			c.dropHello(&h, from, "the limit of known Sentinels has been reached")
 			return nil
 		}
 	}
 	// Each new peer costs an event, a disk write and a connection, so forged hellos must not add thousands.
-	if !m.admitted.Take(c.now.Mono, time.Second, peerBurst) {
+	if !m.newPeerLimit.Take(c.now.Mono, time.Second, peerBurst) {
 		c.dropHello(&h, from, "new Sentinels are appearing too quickly")
 		return nil
 	}
-	addr, ok := c.address(h.IP, h.Port)
+	addr, ok := c.addressOrLookup(h.IP, h.Port)
 	if !ok {
 		return nil
 	}
@@ -70,7 +70,7 @@ func (c *Core) admit(m *master, h hello.Message, at replication.Addr, from *inst
 	switch {
 	case replaced == nil:
 	case replaced.addr.Same(at):
-		vouched = replaced.vouched
+		vouched = replaced.isEstablished
 		c.event(event.SentinelInvalidAddr, &replaced.instance, "")
 		c.removePeer(replaced)
 	default:
@@ -78,10 +78,10 @@ func (c *Core) admit(m *master, h hello.Message, at replication.Addr, from *inst
 		c.removePeer(replaced)
 	}
 	p := c.newPeer(m, addr, h.RunID)
-	p.vouched = p.vouched || vouched
+	p.isEstablished = p.isEstablished || vouched
 	c.event(event.Sentinel, &p.instance, "")
-	c.tellMaintenance(p)
-	c.changeMaster(m)
+	c.sendMaintenance(p)
+	c.markMasterChanged(m)
 	c.touch(&m.node)
 	return p
 }
@@ -93,39 +93,39 @@ const (
 	peerBurst = 64
 )
 
-// dispensable returns the peer that a new one may replace at the limit, or nil. Only a peer with no evidence of being
+// evictablePeer returns the peer that a new one may replace at the limit, or nil. Only a peer with no evidence of being
 // a real Sentinel qualifies, because removing a real voter would lower the majority. It must also be disconnected and
 // have sent no hello for three publish periods. The one with the oldest hello is chosen.
 //
 // Rule: W-28, E-6.
-func (c *Core) dispensable(m *master) *peer {
+func (c *Core) evictablePeer(m *master) *peer {
 	var oldest *peer
 	for _, p := range m.peers {
-		isUnused := !p.vouched && !p.connected() && c.now.Mono-p.heardAt > 3*c.params.PublishPeriod
-		if isUnused && (oldest == nil || p.heardAt < oldest.heardAt) {
+		isUnused := !p.isEstablished && !p.connected() && c.now.Mono-p.helloReceivedAt > 3*c.params.PublishPeriod
+		if isUnused && (oldest == nil || p.helloReceivedAt < oldest.helloReceivedAt) {
 			oldest = p
 		}
 	}
 	return oldest
 }
 
-// claimed is a new address that hellos announce for a known peer, but that has not been accepted yet. The zero value
+// addressClaim is a new address that hellos announce for a known peer, but that has not been accepted yet. The zero value
 // means that there is none.
-type claimed struct {
+type addressClaim struct {
 	host  string
 	port  int
 	since time.Duration // since when no hello has announced a different address
 }
 
-// hearMove handles a hello that announces a new address for p. Any client can publish on a server's channel, so a
+// handlePeerMove handles a hello that announces a new address for p. Any client can publish on a server's channel, so a
 // hello there moves a proven peer only after the new address has been the only one announced for 1.5 publish periods.
 // Other moves are accepted immediately but rate-limited, because each costs an event and a disk write.
 //
 // Rule: B-430, E-6, W-28.
-func (c *Core) hearMove(m *master, p *peer, h hello.Message, at replication.Addr, from *instance) {
+func (c *Core) handlePeerMove(m *master, p *peer, h hello.Message, at replication.Addr, from *instance) {
 	// The claim is recorded even if the move is refused now, so that its age can count later.
 	if p.claim.host != h.IP || p.claim.port != h.Port {
-		p.claim = claimed{h.IP, h.Port, c.now.Mono}
+		p.claim = addressClaim{h.IP, h.Port, c.now.Mono}
 	}
 	isOnChannel := from != nil
 	bucket := &p.link.moves[0]
@@ -136,21 +136,21 @@ func (c *Core) hearMove(m *master, p *peer, h hello.Message, at replication.Addr
 	if p.proven() && isOnChannel && !at.Same(p.link.users[0].addr) {
 		steady := 3 * c.params.PublishPeriod / 2 // a peer that has not moved sends a hello in this time
 		isNewClaim := c.now.Mono-p.claim.since < steady
-		isContradicted := c.now.Mono-p.link.namedAt < steady
+		isContradicted := c.now.Mono-p.link.addressAnnouncedAt < steady
 		if isNewClaim || isContradicted {
 			return
 		}
 	} else if !bucket.Take(c.now.Mono, time.Second, moveBurst) {
 		return
 	}
-	addr, ok := c.address(h.IP, h.Port)
+	addr, ok := c.addressOrLookup(h.IP, h.Port)
 	if !ok || addr.IP == "" && p.proven() {
 		return // a working address is not given up for an unresolved name; the next hello retries
 	}
-	p.claim = claimed{}
-	e := c.about(&m.instance, fmt.Sprintf(" ip %s port %d for %s", h.IP, h.Port, h.RunID))
+	p.claim = addressClaim{}
+	e := c.instanceEvent(&m.instance, fmt.Sprintf(" ip %s port %d for %s", h.IP, h.Port, h.RunID))
 	e.RunID = h.RunID
-	c.say(event.SentinelAddressSwitch, e, m)
+	c.publishEvent(event.SentinelAddressSwitch, e, m)
 	c.movePeer(m, p, addr)
 }
 
@@ -166,18 +166,18 @@ func (c *Core) movePeer(m *master, p *peer, addr replication.Addr) {
 		c.changeAddr(user, addr)
 		user.peer.hello = "" // a repetition would name the old address, so it must be processed in full
 		// A real Sentinel may be unresponsive at the old address. It must stay a voter even if the new one is refuted.
-		user.peer.vouched = user.peer.vouched || p.link.unanswered(c)
-		c.changeMaster(user.of)
+		user.peer.isEstablished = user.peer.isEstablished || p.link.isUnidentifiedAndUnresponsive(c)
+		c.markMasterChanged(user.of)
 		c.touch(&user.of.node) // peers at the old or new address may gain or lose their vote
 		if user.of != m {
 			otherMasters++
 		}
 	}
-	p.link.namedAt = c.now.Mono
+	p.link.addressAnnouncedAt = c.now.Mono
 	// The identity and the reply times of the process at the old address do not apply to the new one.
 	if isNewAddress {
 		p.link.proof, p.link.identified = proofNone, false
-		c.renewLink(p.link)
+		c.reconnectLink(p.link)
 		c.restartClocks(p.link)
 	}
 	if otherMasters > 0 {
@@ -194,8 +194,8 @@ func (c *Core) removePeer(p *peer) {
 	// Per-candidate state is kept only for known peers, which bounds it. A peer that returns has its normal rank.
 	m.election.forgetCandidate(quorum.RunID(p.runID))
 	m.ballot.ForgetAsk(quorum.RunID(p.runID))
-	c.retire(&p.instance)
-	c.changeMaster(m)
+	c.stopMonitoring(&p.instance)
+	c.markMasterChanged(m)
 	c.touch(&m.node)
 }
 

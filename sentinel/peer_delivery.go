@@ -32,7 +32,7 @@ type deliveries struct {
 func (c *Core) ackStatus(p *peer, d *delivery) (forwarding.State, refusal.Unacknowledged) {
 	l := p.link
 	return d.Status(c.now.Mono, forwarding.Peer{
-		Conn: l.deliveryConn(), DialedAt: l.cmd.triedAt, IsConnected: p.connected(), IsDisplaced: p.mute(),
+		Conn: l.deliveryConn(), DialedAt: l.cmd.dialedAt, IsConnected: p.connected(), IsDisplaced: p.isDisplaced(),
 		IsKindKnown: l.kindOn == l.cmd.id, IsGosentinel: l.isGosentinel, KindError: l.kindError,
 	})
 }
@@ -49,14 +49,14 @@ func (p *peer) canDeliver(d *delivery) bool {
 	l := p.link
 	isGosentinel := p.connected() && l.kindOn == l.cmd.id && l.isGosentinel // shown on this connection
 	isInFlight := d.SentOn == l.deliveryConn()
-	return isGosentinel && !p.mute() && !isInFlight
+	return isGosentinel && !p.isDisplaced() && !isInFlight
 }
 
 // deliver sends d once this Sentinel's own change is on disk, so that no peer applies a change that a crash could undo
 // here.
 func (c *Core) deliver(p *peer, d *delivery, cmds ...[]string) {
 	d.SentOn, d.SentAt = p.link.deliveryConn(), c.now.Mono
-	c.sendGated(&p.link.cmd, pending{is: sendDelivery, delivery: d}, cmds...)
+	c.sendGated(&p.link.cmd, pending{kind: sendDelivery, delivery: d}, cmds...)
 }
 
 // deliveryReply handles a peer's reply to a forwarded command.
@@ -65,7 +65,7 @@ func (c *Core) deliver(p *peer, d *delivery, cmds ...[]string) {
 func (c *Core) deliveryReply(l *link, d *delivery, v resp.Value) {
 	printableError := ""
 	if v.Kind == resp.Error {
-		printableError = c.words(l, v.Str)
+		printableError = c.printableError(l, v.Str)
 	}
 	d.RecordReply(c.now.Mono, l.deliveryConn(), v, printableError)
 	c.endDelivery(d)
@@ -84,11 +84,11 @@ const localWord = "LOCAL"
 
 func isLocal(in Request) bool { return equalFold(string(in.Args[len(in.Args)-1]), localWord) }
 
-// forward sends the request in, a FORGET or an ACK, to the voting peers of m, and makes w wait for their replies. It
+// forwardToPeers sends the request in, a FORGET or an ACK, to the voting peers of m, and makes w wait for their replies. It
 // does nothing if a peer has forwarded the request. The new delivery replaces a pending one with the same words.
 //
 // Rule: B-441, G-61, G-84.
-func (c *Core) forward(w *ackWaiter, m *master, in Request, cmd forwarding.Command) {
+func (c *Core) forwardToPeers(w *ackWaiter, m *master, in Request, cmd forwarding.Command) {
 	if isLocal(in) {
 		return
 	}
@@ -98,7 +98,7 @@ func (c *Core) forward(w *ackWaiter, m *master, in Request, cmd forwarding.Comma
 	}
 	cmd.Expires, cmd.Switches = c.now.Mono+forwarding.Lifetime, m.switched.count
 	for _, p := range m.peers {
-		if !p.counts() {
+		if !p.countsAsVoter() {
 			continue
 		}
 		out, d := &p.link.deliveries, &delivery{Delivery: forwarding.Delivery{Command: cmd, SentAt: c.now.Mono}}
@@ -108,22 +108,22 @@ func (c *Core) forward(w *ackWaiter, m *master, in Request, cmd forwarding.Comma
 		}
 		rest := slices.DeleteFunc(out.commands[m.name], func(old *delivery) bool { return slices.Equal(old.Words, cmd.Words) })
 		out.commands[m.name] = append(rest, d)
-		c.sendCommand(p, d)
+		c.sendForwardedCommand(p, d)
 		w.add(p, d)
 	}
 }
 
-func (c *Core) sendCommand(p *peer, d *delivery) {
+func (c *Core) sendForwardedCommand(p *peer, d *delivery) {
 	if p.canDeliver(d) {
 		c.deliver(p, d, slices.Concat([]string{"SENTINEL"}, d.Words, []string{localWord}))
 	}
 }
 
-// obsolete reports whether d must not be sent any more: a late FORGET would remove an
+// isDeliveryObsolete reports whether d must not be sent any more: a late FORGET would remove an
 // instance that is back, and a late ACK would clear a switch that no operator has seen.
 //
 // Rule: B-441.
-func (c *Core) obsolete(m *master, d *delivery) bool {
+func (c *Core) isDeliveryObsolete(m *master, d *delivery) bool {
 	switch {
 	case d.AckedOn != 0 || c.now.Mono >= d.Expires:
 		return true
@@ -140,7 +140,7 @@ func (c *Core) obsolete(m *master, d *delivery) bool {
 // Rule: B-441.
 func (c *Core) retryCommands(p *peer) {
 	m, out := p.of, &p.link.deliveries
-	rest := slices.DeleteFunc(out.commands[m.name], func(d *delivery) bool { return c.obsolete(m, d) })
+	rest := slices.DeleteFunc(out.commands[m.name], func(d *delivery) bool { return c.isDeliveryObsolete(m, d) })
 	if len(rest) == 0 {
 		delete(out.commands, m.name)
 		return
@@ -149,15 +149,15 @@ func (c *Core) retryCommands(p *peer) {
 	for _, d := range rest {
 		// While the master is down, the peer cannot check that the replica is still gone.
 		if d.Kind != forwarding.ForgetReplica || !m.sdown {
-			c.sendCommand(p, d)
+			c.sendForwardedCommand(p, d)
 		}
 	}
 }
 
-// syncPeer sends p everything that it may have missed while disconnected. It runs when a new connection has shown
+// catchUpPeer sends p everything that it may have missed while disconnected. It runs when a new connection has shown
 // whether p is a gosentinel, because Redis Sentinel supports none of these commands.
-func (c *Core) syncPeer(p *peer) {
-	c.tellMaintenance(p)
+func (c *Core) catchUpPeer(p *peer) {
+	c.sendMaintenance(p)
 	c.retryCommands(p)
 	c.shareLostWrites(p)
 	c.shareHostStatus(p)
@@ -177,9 +177,9 @@ func (c *Core) retryDeliveries(m *master) {
 		c.retryCommands(p)
 		// Maintenance is renewed while it lasts: the peer may have removed and re-added m.
 		d := p.maintenanceDelivery()
-		isUnacknowledged := d != nil && c.outstanding(m, d) && d.AckedOn == 0
-		if m.leadsFamily() && (c.inMaintenance(m) || isUnacknowledged) {
-			c.tellMaintenance(p)
+		isUnacknowledged := d != nil && c.deliveryMatters(m, d) && d.AckedOn == 0
+		if m.ownsMaintenanceState() && (c.inMaintenance(m) || isUnacknowledged) {
+			c.sendMaintenance(p)
 		}
 	}
 }
@@ -187,7 +187,7 @@ func (c *Core) retryDeliveries(m *master) {
 // deliveries returns everything tracked for p's master at p.
 func (p *peer) deliveries() []*delivery {
 	all := p.link.deliveries.commands[p.of.name]
-	if d := p.maintenanceDelivery(); d != nil && p.of.leadsFamily() {
+	if d := p.maintenanceDelivery(); d != nil && p.of.ownsMaintenanceState() {
 		return append(slices.Clone(all), d)
 	}
 	return all
@@ -199,15 +199,15 @@ func (p *peer) dropDeliveries() {
 	delete(p.link.deliveries.maintenance, p.of.name)
 }
 
-// outstanding reports whether a missing acknowledgement of d still matters.
-func (c *Core) outstanding(m *master, d *delivery) bool {
+// deliveryMatters reports whether a missing acknowledgement of d still matters.
+func (c *Core) deliveryMatters(m *master, d *delivery) bool {
 	switch d.Kind {
 	case forwarding.MaintenanceOn:
 		return c.inMaintenance(m)
 	case forwarding.MaintenanceOff:
 		return c.now.Mono < d.Expires
 	}
-	return !c.obsolete(m, d)
+	return !c.isDeliveryObsolete(m, d)
 }
 
 // putMaintenance replaces the tracked MAINTENANCE command for a master or cluster.

@@ -14,7 +14,7 @@ import (
 //
 // Rule: B-442.
 type ackWaiter struct {
-	place
+	scheduleEntry
 	id       ReqID
 	saved    bool // the command changes the configuration file
 	force    bool // the operator accepts unreachable peers
@@ -50,7 +50,7 @@ func (w *ackWaiter) act(c *Core) {
 			return
 		}
 	}
-	c.drop(w)
+	c.unschedule(w)
 	for _, entry := range w.awaited {
 		entry.delivery.waiter = nil
 	}
@@ -74,7 +74,7 @@ func (w *ackWaiter) logAndBuildReply(c *Core) resp.Value {
 	for _, entry := range w.awaited {
 		m, d := entry.peer.of, entry.delivery
 		state, reason := c.ackStatus(entry.peer, d)
-		if entry.peer.gone || !d.IsMissing(state) {
+		if entry.peer.isDropped || !d.IsMissing(state) {
 			continue
 		}
 		if outcome.Command == nil {
@@ -82,11 +82,11 @@ func (w *ackWaiter) logAndBuildReply(c *Core) resp.Value {
 		}
 		missing[m]++
 		if outcome.DefeatedFor == "" && d.IsDefeated(missing[m], m.voters(), quorum.Need(m.voters(), m.options.Quorum)) {
-			outcome.DefeatedFor, outcome.Command = m.familyName(), &d.Command
+			outcome.DefeatedFor, outcome.Command = m.clusterOrMasterName(), &d.Command
 		}
 		outcome.HasFailed = outcome.HasFailed || state == forwarding.Failed || state == forwarding.Awaited
 		// Each Sentinel is named once, although it may be missing for many masters.
-		if !named[entry.peer.link] && len(outcome.Reasons) < reasonsTold {
+		if !named[entry.peer.link] && len(outcome.Reasons) < maxListedReasons {
 			named[entry.peer.link] = true
 			outcome.Reasons = append(outcome.Reasons, c.peerReason(entry.peer, reason))
 		}

@@ -37,12 +37,12 @@ func (r *rig) meet(i int, list resp.Value) {
 	}
 	for range 2 { // the hello, then the list request
 		for _, q := range append([]pending(nil), p.link.cmd.pending.all()...) {
-			switch q.is {
+			switch q.kind {
 			case sendIdentity:
 				r.step(Answer{Tag: q.tag, Value: resp.Str(p.runID)})
 			case sendHello:
 				r.step(Answer{Tag: q.tag, Value: resp.Int(1)})
-			case sendListQuestion:
+			case sendDiscoveryQuery:
 				r.step(Answer{Tag: q.tag, Value: list})
 			}
 		}
@@ -58,7 +58,7 @@ func TestDiscoveryIsClosedWhenAllHaveToldWhomTheyKnow(t *testing.T) {
 		lists  []resp.Value
 		why    string
 	}{
-		{"nobody was met", 1, nil, "no other Sentinel is known"},
+		{"no peer was discovered", 1, nil, "no other Sentinel is known"},
 		{"all know all", 2, []resp.Value{peerList(testID, c), peerList(testID, b)}, ""},
 		{"one knows another", 2, []resp.Value{peerList(testID, c), peerList(testID, b, stranger)}, "cccccccc knows dddddddd, which this Sentinel has not discovered"},
 		{"one knows another that is down", 2, []resp.Value{peerList(testID, c), peerList(testID, b, stranger+"!")}, ""},
@@ -76,11 +76,11 @@ func TestDiscoveryIsClosedWhenAllHaveToldWhomTheyKnow(t *testing.T) {
 			for i, list := range tc.lists {
 				r.meet(i, list)
 			}
-			_, why := r.c.census(m)
+			_, why := r.c.takeCensus(m)
 			require.Equal(t, tc.why, refusal.Text(why))
 			want := m.discoverySince + 3*r.c.params.PublishPeriod
 			if tc.why == "" {
-				want = m.closedAt + discoveryRest
+				want = m.closedAt + discoverySettleTime
 			}
 			require.Equal(t, want, r.c.discoveryEnd(m))
 		})
@@ -95,8 +95,8 @@ func TestVotersOfAFreshStartAreAllThatWereNamed(t *testing.T) {
 	m := r.c.byName["mm"]
 	r.meet(0, peerList(testID, peerID(1), peerID(2)+"!", peerID(3)+"!"))
 	r.meet(1, peerList(testID, peerID(0)))
-	r.c.start(m, automatic)
-	require.Equal(t, 3, m.need(), "a majority of five")
+	r.c.startAttempt(m, kindAutomatic)
+	require.Equal(t, 3, m.votesNeeded(), "a majority of five")
 }
 
 // A list is valid only for its connection. It is requested again on the next one, a limited number of times.
@@ -106,16 +106,16 @@ func TestListsEndWithTheirConnection(t *testing.T) {
 	r := newRig(t, watched("mm", "10.0.0.1", 6379, 2))
 	m := r.c.byName["mm"]
 	asked := 0
-	for range maxListAsks + 1 {
+	for range maxListRequests + 1 {
 		r.meet(0, peerList(testID))
 		p := m.peers[0]
-		if p.toldList() {
+		if p.hasDiscoveryList() {
 			asked++
 		}
 		r.step(LinkDown{Link: p.link.cmd.id})
-		require.False(t, p.toldList())
+		require.False(t, p.hasDiscoveryList())
 		require.Equal(t, never, m.closedAt)
 		r.wait(time.Second + time.Millisecond)
 	}
-	require.Equal(t, maxListAsks, asked)
+	require.Equal(t, maxListRequests, asked)
 }

@@ -27,7 +27,7 @@ import (
 // Rule: B-436.
 func (c *Core) removeDuplicates(l *link) {
 	quiet := 2 * c.params.PublishPeriod // a running Sentinel would have sent two hellos
-	isAlive := l.proof == proofGiven || l.seenAt != never
+	isAlive := l.proof == proofConfirmed || l.seenAt != never
 	isTooEarly := c.tilt || c.now.Mono-l.knownAt < quiet // during TILT, elapsed time is no evidence
 	if isAlive || isTooEarly || !c.isOwnAddress(l) {
 		return
@@ -41,16 +41,16 @@ func (c *Core) removeDuplicates(l *link) {
 		m := i.of
 		c.removePeer(i.peer)
 		// An election keeps the majority that it started with, which may be out of reach.
-		if f := &m.failover; f.state == stateWaitStart && !f.kind.isManual() && m.votes() < m.need() {
-			c.lostElection(m)
+		if f := &m.failover; f.state == stateWaitStart && !f.kind.isManual() && m.votesGranted() < m.votesNeeded() {
+			c.endLostElection(m)
 		}
 	}
 }
 
 // isOwnAddress reports whether there is evidence that l leads to this Sentinel.
 func (c *Core) isOwnAddress(l *link) bool {
-	if l.identifiedNow() && l.answeredID != "" {
-		return l.answeredID == c.myID
+	if l.identifiedNow() && l.repliedID != "" {
+		return l.repliedID == c.myID
 	}
 	// Behind NAT this Sentinel may be unable to connect to the address that it announces.
 	return c.announces(l.users[0].addr)
@@ -69,7 +69,7 @@ func (c *Core) announces(a replication.Addr) bool {
 	if c.announcedHost() == "" || a.Port != c.helloPort() {
 		return false
 	}
-	own, ok := c.addressAsKnown(c.announcedHost(), a.Port)
+	own, ok := c.cachedAddress(c.announcedHost(), a.Port)
 	return ok && own.Same(a)
 }
 
@@ -78,10 +78,10 @@ func (c *Core) announces(a replication.Addr) bool {
 func (c *Core) hasListened(m *master, d time.Duration) bool {
 	listened := func(i *instance) bool {
 		cn := &i.link.cmd
-		if i.link.dual {
+		if i.link.hasPubSub {
 			cn = &i.link.pub
 		}
-		return cn.state == connUp && cn.answered && !i.sdown && c.now.Mono-cn.upAt >= d
+		return cn.state == connUp && cn.hasReplied && !i.sdown && c.now.Mono-cn.upAt >= d
 	}
 	return listened(&m.instance) || slices.ContainsFunc(m.replicas, func(r *replica) bool { return listened(&r.instance) })
 }
@@ -97,8 +97,8 @@ func (c *Core) helloReply(in Request) resp.Value {
 	return resp.Int(1)
 }
 
-// answeredRunID returns the run ID that v contains, or "".
-func answeredRunID(v resp.Value) string {
+// runIDInReply returns the run ID that v contains, or "".
+func runIDInReply(v resp.Value) string {
 	if v.Kind == resp.Error || !conf.ValidRunID(v.Str) {
 		return ""
 	}

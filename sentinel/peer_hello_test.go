@@ -80,7 +80,7 @@ func TestComplaintsAreFew(t *testing.T) {
 		}
 	}
 	require.Equal(t, 1, lines)
-	require.Equal(t, uint64(1000), r.c.badHello.dropped)
+	require.Equal(t, uint64(1000), r.c.droppedHellos.dropped)
 }
 
 // Rule: B-430, B-433: a new id, a known one at a new address, a new one at the
@@ -92,7 +92,7 @@ func TestPeersComeAndMove(t *testing.T) {
 	r.wait(time.Second)
 	require.Empty(t, r.hear(helloOf(0, 0, "10.0.0.1,6379", 0)))
 	p := r.c.masters[0].peers[0]
-	require.Equal(t, r.now.Mono, p.heardAt, "a repetition is a sign of life")
+	require.Equal(t, r.now.Mono, p.helloReceivedAt, "a repetition is a sign of life")
 
 	moved := strings.Replace(helloOf(0, 0, "10.0.0.1,6379", 0), "26379", "30000", 1)
 	require.Equal(t, []string{"+sentinel-address-switch master mm 10.0.0.1 6379 ip 10.0.0.3 port 30000 for " + peerID(0)}, r.hear(moved))
@@ -179,9 +179,9 @@ func TestHelloPayload(t *testing.T) {
 	m := r.c.masters[0]
 	tail := "," + testID + ",0,mm,10.0.0.1,6379,0"
 	require.Equal(t, "10.9.9.9,26379"+tail, r.c.helloPayload(m, "10.9.9.9"))
-	r.c.general.TLSPort = 26380
+	r.c.globalConf.TLSPort = 26380
 	require.Equal(t, "10.9.9.9,26379"+tail, r.c.helloPayload(m, "10.9.9.9"))
-	r.c.general.TLSReplication = true
+	r.c.globalConf.TLSReplication = true
 	require.Equal(t, "10.9.9.9,26380"+tail, r.c.helloPayload(m, "10.9.9.9"))
 	require.Equal(t, "+OK", r.line("SENTINEL", "CONFIG", "SET", "announce-ip", "192.0.2.1", "announce-port", "7"))
 	require.Equal(t, "192.0.2.1,7"+tail, r.c.helloPayload(m, "10.9.9.9"))
@@ -219,7 +219,7 @@ func FuzzHello(f *testing.F) {
 // a host name only where names are resolved.
 func TestReplicasFromInfo(t *testing.T) {
 	w := newWires(t, around(watched("mm", "10.0.0.1", 6379, 2), 1, 0))
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	w.up(6379, false)
 	w.up(7000, false)
 	w.reply(7000, "INFO", resp.Str("role:slave\r\nslave0:ip=10.0.0.8,port=1,state=online\r\n"))
@@ -241,7 +241,7 @@ func TestDownPeersStayVoters(t *testing.T) {
 	m := r.c.masters[0]
 	require.True(t, m.peers[0].sdown)
 	require.Equal(t, 3, m.voters())
-	require.Equal(t, 1, r.c.usable(m))
+	require.Equal(t, 1, r.c.usableSentinels(m))
 	r.wait(time.Hour)
 	require.Len(t, m.peers, 2)
 }
@@ -251,7 +251,7 @@ func TestReplicasAreBounded(t *testing.T) {
 	r := newRig(t, watched("mm", "10.0.0.1", 6379, 2))
 	m := r.c.masters[0]
 	for i := range maxReplicas + 10 {
-		r.c.learnReplica(m, replication.Reported{Host: fmt.Sprintf("10.1.%d.%d", i/250, 1+i%250), Port: 6379})
+		r.c.addListedReplica(m, replication.Reported{Host: fmt.Sprintf("10.1.%d.%d", i/250, 1+i%250), Port: 6379})
 	}
 	require.Equal(t, maxReplicas, len(m.replicas))
 }
@@ -262,12 +262,12 @@ func TestReplicasAreBounded(t *testing.T) {
 // Rule: B-503, W-12.
 func TestInfoRefusedIsAskedAgain(t *testing.T) {
 	w := newWires(t, down(watched("mm", "10.0.0.1", 6379, 1), 10*time.Second))
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	w.up(6379, false)
 	asked := func(d time.Duration, ping, info resp.Value) (n int) {
 		for end := w.now.Mono + d; w.now.Mono < end; {
 			cmds := w.pass(50 * time.Millisecond)
-			if w.c.masters[0].link.waits {
+			if w.c.masters[0].link.isPingPending {
 				cmds = append(cmds, w.reply(6379, "PING", ping)...)
 			}
 			if slices.Contains(cmds, "INFO") {

@@ -22,7 +22,7 @@ func met(t *testing.T, known bool) *wires {
 	for k := range 2 {
 		w.take(w.do("PUBLISH", helloChannel, helloOf(k, 0, "10.0.0.1,6379", 0)))
 	}
-	w.pass(tickEvery)
+	w.pass(tickPeriod)
 	w.c.masters[0].discoverySince = never
 	for _, port := range []int{6379, 7000} {
 		w.up(port, false)
@@ -70,12 +70,12 @@ func TestWhoAnswersAnotherRunIDHasNoVote(t *testing.T) {
 				w := met(t, known)
 				m := w.c.masters[0]
 				w.loseMaster()
-				require.NotZero(t, m.peers[0].asks)
+				require.NotZero(t, m.peers[0].queriesInFlight)
 				w.reply(26379, "SENTINEL", answer(1, "*", 0))
 				require.False(t, m.odown, "it has not told its id yet")
 
 				w.tellID(26379, tc.says)
-				m.peers[0].askedAt = never
+				m.peers[0].queriedAt = never
 				w.c.touch(&m.node)
 				cmds := w.pass(time.Millisecond)
 				require.Equal(t, tc.counts, asks(cmds) > 0, "who has no opinion is not asked")
@@ -87,9 +87,9 @@ func TestWhoAnswersAnotherRunIDHasNoVote(t *testing.T) {
 				if !known && !tc.counts {
 					want = 2
 				}
-				require.Equal(t, want, m.voters(), "an invention counts as if nobody had made it, what was known goes on counting")
+				require.Equal(t, want, m.voters(), "a forged peer does not count, and the known peers still do")
 				require.Equal(t, want == 3, slices.Contains(w.filed(), peerID(0)))
-				require.Equal(t, tc.counts, w.c.usable(m) == 3)
+				require.Equal(t, tc.counts, w.c.usableSentinels(m) == 3)
 			}
 		})
 	}
@@ -104,20 +104,20 @@ func TestOneAddressHasOneVote(t *testing.T) {
 	no := resp.Err("NOPERM this user has no permissions to run the 'sentinel|myid' command")
 	w.tellID(26379, no)
 	w.tellID(26380, no)
-	require.False(t, m.peers[0].mute())
+	require.False(t, m.peers[0].isDisplaced())
 	w.take(w.do("PUBLISH", helloChannel, strings.Replace(helloOf(1, 0, "10.0.0.1,6379", 0), ",26380,", ",26379,", 1)))
 	require.True(t, m.peers[1].addr.Same(m.peers[0].addr))
 	w.put(LinkUp{Link: w.to(26379, false), Local: "10.9.9.9"})
 	w.tellID(26379, no)
-	require.True(t, m.peers[0].mute())
-	require.False(t, m.peers[1].mute())
+	require.True(t, m.peers[0].isDisplaced())
+	require.False(t, m.peers[1].isDisplaced())
 	require.Equal(t, 3, m.voters())
-	require.Equal(t, 2, w.c.usable(m))
+	require.Equal(t, 2, w.c.usableSentinels(m))
 
 	w.loseMaster()
-	require.Equal(t, never, m.peers[0].askedAt)
+	require.Equal(t, never, m.peers[0].queriedAt)
 	w.take(w.do("PUBLISH", helloChannel, helloOf(1, 0, "10.0.0.1,6379", 0)))
-	require.NotEqual(t, never, m.peers[0].askedAt, "it is alone at its address again, and asked at once")
+	require.NotEqual(t, never, m.peers[0].queriedAt, "it is alone at its address again, and asked at once")
 }
 
 // A hello cannot take the address of a proven peer. At other addresses the latest hello wins, and the number of voters
@@ -143,7 +143,7 @@ func TestAProvenAddressIsNobodyElses(t *testing.T) {
 	}
 	w.put(LinkUp{Link: w.to(26379, false), Local: "10.9.9.9"})
 	w.tellID(26379, resp.Str(peerID(0)))
-	require.True(t, m.findPeer(peerID(4)).mute())
+	require.True(t, m.findPeer(peerID(4)).isDisplaced())
 	require.Equal(t, 3, m.voters())
 }
 
@@ -155,7 +155,7 @@ func TestAFalsePeerIsTold(t *testing.T) {
 	lines := func(v resp.Value) (out []string) {
 		l := w.c.masters[0].peers[0].link
 		w.c.identityReply(l, v)
-		return told(w.c.finish())
+		return told(w.c.finishStep())
 	}
 	bad := "# sentinel " + peerID(0) + " 10.0.0.3 26379 @ mm 10.0.0.1 6379 has no vote: "
 	require.Contains(t, lines(resp.Str(testID)), bad+"this Sentinel itself replies at its address")
@@ -184,11 +184,11 @@ func TestANamesakeSilencesOnlyWhereItIsKnown(t *testing.T) {
 	w.tellID(26379, no)
 	x, x2 := m.findPeer(peerID(0)), m2.findPeer(peerID(0))
 	require.Same(t, x.link, x2.link)
-	require.True(t, x.mute())
-	require.False(t, x2.mute(), "nobody else is known there under m2")
+	require.True(t, x.isDisplaced())
+	require.False(t, x2.isDisplaced(), "m2 has no other peer at that address")
 
 	w.c.removePeer(m.findPeer(peerID(1)))
-	require.False(t, x.mute(), "the namesake is gone")
+	require.False(t, x.isDisplaced(), "the namesake is gone")
 }
 
 // A peer's earlier opinion is discarded when its identity is refuted.
@@ -207,6 +207,6 @@ func TestWhatTheRefutedSaidIsForgotten(t *testing.T) {
 	}
 	w.put(LinkUp{Link: w.to(26379, false), Local: "10.9.9.9"})
 	w.tellID(26379, resp.Str(peerID(3)))
-	require.False(t, m.peers[0].saysDown(w.c))
+	require.False(t, m.peers[0].reportsDown(w.c))
 	require.False(t, m.odown)
 }

@@ -29,7 +29,7 @@ type serverQuery struct {
 func (c *Core) queryAndAwaitPeerServers(m *master, d *decision) bool {
 	f := &m.failover
 	comparesCopies := d.Action == bestcopy.Wait || d.Basis == bestcopy.BestAvailable
-	if !comparesCopies || f.kind.isManual() || m.ofCluster() {
+	if !comparesCopies || f.kind.isManual() || m.belongsToCluster() {
 		return false
 	}
 	answered, outstanding := 1, false
@@ -37,17 +37,17 @@ func (c *Core) queryAndAwaitPeerServers(m *master, d *decision) bool {
 		switch {
 		case p.voteReply.servers.answered:
 			answered++
-		case p.connected() && !p.sdown && !p.mute():
+		case p.connected() && !p.sdown && !p.isDisplaced():
 			c.queryServers(p)
 			outstanding = true
 		}
 	}
-	mayStillReply := outstanding && c.now.Mono < f.electedAt+selectAny
+	mayStillReply := outstanding && c.now.Mono < f.electedAt+replyWait
 	// A server becomes ready only once enough Sentinels know it, so any majority includes one that does.
-	if answered < m.need() || mayStillReply {
+	if answered < m.votesNeeded() || mayStillReply {
 		return true
 	}
-	return c.now.Mono < f.learnedUntil && slices.ContainsFunc(m.replicas, (*replica).awaitsFirstInfo)
+	return c.now.Mono < f.learnedReplicasUntil && slices.ContainsFunc(m.replicas, (*replica).awaitsFirstInfo)
 }
 
 func (r *replica) awaitsFirstInfo() bool { return r.infoAt == never && r.link.refusals == 0 }
@@ -55,13 +55,13 @@ func (r *replica) awaitsFirstInfo() bool { return r.infoAt == never && r.link.re
 // queryServers requests p's view of the master and its replicas, once per connection and attempt.
 func (c *Core) queryServers(p *peer) {
 	query, cn := &p.voteReply.servers, &p.link.cmd
-	if query.sentOn == cn.id || p.link.full() {
+	if query.sentOn == cn.id || p.link.isFull() {
 		return
 	}
 	query.sentOn = cn.id
 	// This reply arrives first, so the leader has it when the list completes the query.
-	c.sendNow(cn, pending{is: sendMasterQuery, inst: &p.instance}, []string{"SENTINEL", "MASTER", p.of.name})
-	sent := pending{is: sendServerQuery, inst: &p.instance, epoch: p.of.failover.epoch}
+	c.sendNow(cn, pending{kind: sendMasterQuery, inst: &p.instance}, []string{"SENTINEL", "MASTER", p.of.name})
+	sent := pending{kind: sendServerQuery, inst: &p.instance, epoch: p.of.failover.epoch}
 	c.sendNow(cn, sent, []string{"SENTINEL", "REPLICAS", p.of.name})
 }
 
@@ -69,12 +69,12 @@ func (c *Core) queryServers(p *peer) {
 // ACL that denies the command must not prevent every failover.
 func (c *Core) serversReply(p *peer, v resp.Value, sent pending) {
 	m, f := p.of, &p.of.failover
-	if f.state != stateSelectSlave || sent.epoch != f.epoch || p.mute() {
+	if f.state != stateSelectSlave || sent.epoch != f.epoch || p.isDisplaced() {
 		return
 	}
 	p.voteReply.servers.answered = true
 	c.touch(&m.node)
-	_, hasOtherMaster := c.knowsMasterAs(p)
+	_, hasOtherMaster := c.masterAddrForPeer(p)
 	if hasOtherMaster {
 		return
 	}
@@ -91,9 +91,9 @@ func (c *Core) serversReply(p *peer, v resp.Value, sent pending) {
 // FORGET.
 func (c *Core) learnFromPeer(m *master, row reply.Fields) {
 	port, validPort := hello.ParsePort(row["port"])
-	addr, validHost := c.addressAsKnown(row["ip"], port)
+	addr, validHost := c.cachedAddress(row["ip"], port)
 	if validPort && validHost && !addr.Same(m.addr) && !m.isForgotten(addr) {
 		// The clone keeps the replica from holding the whole reply in memory.
-		c.learnReplica(m, replication.Reported{Host: strings.Clone(row["ip"]), Port: port})
+		c.addListedReplica(m, replication.Reported{Host: strings.Clone(row["ip"]), Port: port})
 	}
 }

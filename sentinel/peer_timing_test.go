@@ -31,7 +31,7 @@ func TestOpinionRequestedBeforeASuspendIsStale(t *testing.T) {
 	for _, slept := range []time.Duration{0, time.Minute} {
 		r, _, p := leading(t)
 		p.link.identified = true
-		r.c.askReply(p, down, pending{slept: slept})
-		require.Equal(t, slept == 0, p.saysDown(r.c), "suspended for %v", slept)
+		r.c.handleOpinionReply(p, down, pending{slept: slept})
+		require.Equal(t, slept == 0, p.reportsDown(r.c), "suspended for %v", slept)
 	}
 }

@@ -32,7 +32,7 @@ const (
 // run before the reply to PING resets the clocks of l, which show how long the outage was.
 func (c *Core) watchReplicationLinks(l *link) {
 	i := l.users[0]
-	if i.kind == kindPeer || l.silence(c) < health.LinkSilence || i.isNode() || i.of.isOnlyWatched() {
+	if i.kind == kindPeer || l.silence(c) < health.LinkSilence || i.isClusterNode() || i.of.isMonitorOnly() {
 		return
 	}
 	for _, r := range i.of.replicas {
@@ -50,19 +50,19 @@ func (c *Core) considerStalledLink(m *master, r *replica) {
 	if !r.linkWatch.Active() {
 		return
 	}
-	follows := r.role == replication.Replica && !r.stray()
+	follows := r.role == replication.Replica && !r.isStray()
 	masterAway := m.link.silence(c) >= health.LinkSilence // its return starts another watch
 	if !follows || masterAway {
 		r.linkWatch.Stop()
 		return
 	}
 	sample := health.LinkSample{
-		Master: &m.info, Replica: &r.info, MasterText: m.infoText, Listed: m.listed(r),
+		Master: &m.info, Replica: &r.info, MasterText: m.infoText, Listed: m.infoEntryOf(r),
 		QueriedAt: min(m.infoSentAt, r.infoSentAt), Synchronous: m.synchronous(),
 	}
 	repair := r.linkWatch.Observe(sample, c.now.Mono)
 	if r.linkWatch.Active() && !m.infoError {
-		c.askAnew(&m.instance)
+		c.requestInfoNow(&m.instance)
 	}
 	if repair == health.LeaveLink || !c.ensureSafeToRelink(m, r, repair) {
 		return
@@ -72,13 +72,13 @@ func (c *Core) considerStalledLink(m *master, r *replica) {
 	if m.synchronous() && m.connected() && sample.BlocksWrites(m.sync.record.Replicas) {
 		c.closeReplicaLinks(m)
 	}
-	cmds := [][]string{{m.rename("CLIENT"), "KILL", "TYPE", "master"}}
+	cmds := [][]string{{m.commandName("CLIENT"), "KILL", "TYPE", "master"}}
 	if repair == health.RedialLink {
 		// A replica ignores SLAVEOF for its present master, and CLIENT KILL does not end a connection attempt.
-		follow := []string{m.rename("SLAVEOF"), r.info.MasterHost, strconv.Itoa(r.info.MasterPort)}
-		cmds = [][]string{{m.rename("MULTI")}, replication.Detach(m.rename), follow, {m.rename("EXEC")}}
+		follow := []string{m.commandName("SLAVEOF"), r.info.MasterHost, strconv.Itoa(r.info.MasterPort)}
+		cmds = [][]string{{m.commandName("MULTI")}, replication.Detach(m.commandName), follow, {m.commandName("EXEC")}}
 	}
-	c.sendGated(&r.link.cmd, pending{is: sendRelink, inst: &r.instance}, cmds...)
+	c.sendGated(&r.link.cmd, pending{kind: sendRelink, inst: &r.instance}, cmds...)
 }
 
 // closeLinksOfFormerIP runs after each INFO reply of r. A master whose IP has changed keeps the dead links to
@@ -106,7 +106,7 @@ func (c *Core) closeLinksOfFormerIP(m *master, r *replica) {
 
 // closeReplicaLinks makes m close all its replication links. The replicas then reconnect.
 func (c *Core) closeReplicaLinks(m *master) {
-	c.sendGated(&m.link.cmd, pending{is: sendRelink, inst: &m.instance}, []string{m.rename("CLIENT"), "KILL", "TYPE", "slave"})
+	c.sendGated(&m.link.cmd, pending{kind: sendRelink, inst: &m.instance}, []string{m.commandName("CLIENT"), "KILL", "TYPE", "slave"})
 }
 
 // ensureSafeToRelink reports whether this Sentinel should perform the repair. It may send queries whose replies allow
@@ -126,22 +126,22 @@ func (c *Core) mayTouchLink(m *master, r *replica) bool {
 // mayRepairLink is mayTouchLink without the check for maintenance, for faults that an operator's work on the link
 // cannot explain.
 func (c *Core) mayRepairLink(m *master, r *replica) bool {
-	if c.tilt || c.disk.Blocking || c.leavesAlone(r) || !r.connected() {
+	if c.tilt || c.disk.Blocking || c.mustNotReconfigure(r) || !r.connected() {
 		return false
 	}
-	return m.failover.state == stateNone && c.looksSane(m)
+	return m.failover.state == stateNone && c.isHealthyMaster(m)
 }
 
 // ensureSafeToRedial reports whether this Sentinel may also send SLAVEOF, which could undo a promotion that it has not
 // learned of.
 func (c *Core) ensureSafeToRedial(m *master, r *replica) bool {
-	return !c.awaitsLeader(m) && c.confirmed(m) && c.ensureSafeToRepoint(m, r)
+	return !c.awaitsLeader(m) && c.isConfirmedByMajority(m) && c.ensureSafeToRepoint(m, r)
 }
 
 // leavesRelinkToPeer reports whether a peer runs on r's host, and this Sentinel does not. That peer
 // reaches the master over the same path as r, so it knows best whether a new link would work.
 func (c *Core) leavesRelinkToPeer(m *master, r *replica) bool {
-	if r.addr.HasIP(r.link.cmd.local) {
+	if r.addr.HasIP(r.link.cmd.localIP) {
 		return false
 	}
 	mayReturn := r.linkWatch.Age(c.now.Mono) < peerReturnTime
@@ -155,6 +155,6 @@ func (c *Core) leavesRelinkToPeer(m *master, r *replica) bool {
 func (c *Core) relinkReply(i *instance, v resp.Value) {
 	refused := roleChangeError(v)
 	if refused != "" {
-		c.note(i, "refused the commands that repair a replication link", refused)
+		c.logRoleChangeError(i, "refused the commands that repair a replication link", refused)
 	}
 }

@@ -15,23 +15,23 @@ import (
 
 // attemptCauses has the report's cause for each kind of failover.
 var attemptCauses = [...]string{
-	automatic: outage.CauseDown, byHand: outage.CauseManual, coordinated: outage.CauseCoordinated,
-	ofDispute: outage.CauseRepair, ofHandover: outage.CauseRepair,
+	kindAutomatic: outage.CauseDown, kindManual: outage.CauseManual, kindCoordinated: outage.CauseCoordinated,
+	kindDispute: outage.CauseRepair, kindAdoption: outage.CauseRepair,
 }
 
-// report records an event of m in its outage report. An SDOWN, a vote, a failover attempt or a switch opens a report
+// reportEvent records an event of m in its outage report. An SDOWN, a vote, a failover attempt or a switch opens a report
 // if there is none. It runs before the later events of the same step.
-func (c *Core) report(t event.Type, e *event.Event, m *master) {
+func (c *Core) reportEvent(t event.Type, e *event.Event, m *master) {
 	switch t {
 	case event.SDown:
 		if e.Kind == kindMaster.String() {
 			evidence, _ := c.hostEvidence(m)
-			c.openReport(m, outage.CauseDown).SDown(c.now.Mono, outage.Down{Cause: c.downCause(m), Evidence: evidence, Unresponsive: m.link.silence(c)})
+			c.ensureReport(m, outage.CauseDown).SDown(c.now.Mono, outage.Down{Cause: c.downCause(m), Evidence: evidence, Unresponsive: m.link.silence(c)})
 		}
 	case event.VoteForLeader:
 		c.reportVote(m, e)
 	case event.TryFailover:
-		x := c.openReport(m, attemptCauses[m.failover.kind])
+		x := c.ensureReport(m, attemptCauses[m.failover.kind])
 		x.EndHold(c.now.Mono)
 		x.AttemptStarted(m.changesMembers())
 	case event.SwitchMaster, event.SwitchMasterHeard:
@@ -48,16 +48,16 @@ func (c *Core) reportProgress(t event.Type, e *event.Event, m *master) {
 	x, now := m.openReport, c.now.Mono
 	switch t {
 	case event.ODown:
-		x.ODown(now, c.agreeing(m), m.voters(), m.options.Quorum)
+		x.ODown(now, c.countDownReports(m), m.voters(), m.options.Quorum)
 	case event.ElectedLeader:
-		x.Elected(now, m.votes(), m.failover.voters, m.need())
+		x.Elected(now, m.votesGranted(), m.failover.voters, m.votesNeeded())
 	case event.SelectedSlave:
 		// There was no choice to make if the cluster has already promoted that node.
 		if r := c.successor(m); r == nil || r.name != e.Instance || !c.creditCluster(m, r) {
-			x.Selected(now, e.Instance, c.standings(m))
+			x.Selected(now, e.Instance, c.replicaVerdicts(m))
 		}
 	case event.FailoverStateWaitPromotion:
-		if !m.failover.promoted.isNode() { // a cluster node gets CLUSTER FAILOVER or no command
+		if !m.failover.promoted.isClusterNode() { // a cluster node gets CLUSTER FAILOVER or no command
 			x.PromotionSent(now, e.Instance)
 		}
 	case event.PromotedSlave:
@@ -71,7 +71,7 @@ func (c *Core) reportProgress(t event.Type, e *event.Event, m *master) {
 	case event.SlaveReconfDone:
 		x.ReconfDone(now, e.Instance)
 		// followers does not count the replica of this event yet.
-		if done, _ := m.followers(); !m.synchronous() || done+1 >= m.sync.record.Replicas {
+		if done, _ := m.repointProgress(); !m.synchronous() || done+1 >= m.sync.record.Replicas {
 			x.EnoughReplicas(now)
 		}
 	case event.FailoverEnd, event.FailoverEndForTimeout:
@@ -91,8 +91,8 @@ func (c *Core) reportProgress(t event.Type, e *event.Event, m *master) {
 	}
 }
 
-// openReport returns m's open report, and opens one if there is none.
-func (c *Core) openReport(m *master, cause string) *outage.Report {
+// ensureReport returns m's open report, and opens one if there is none.
+func (c *Core) ensureReport(m *master, cause string) *outage.Report {
 	if m.openReport != nil {
 		m.openReport.RefineCause(cause)
 		return m.openReport
@@ -100,7 +100,7 @@ func (c *Core) openReport(m *master, cause string) *outage.Report {
 	m.openReport = outage.Open(c.now.Mono, outage.Start{
 		Wall: status.Moment(c.now.Wall), SentinelID: shortID(c.myID), Master: m.name, Address: c.replicaName(m.addr), Cause: cause,
 		IsSynchronous: m.synchronous(), IsStartup: c.isJoining(m),
-		MayChangeMembers: (m.wantsSync() || m.peerWantsSync()) && m.disputed == never,
+		MayChangeMembers: (m.wantsSync() || m.peerWantsSync()) && m.disputedSince == never,
 	})
 	return m.openReport
 }
@@ -145,7 +145,7 @@ func (c *Core) reportHold(m *master) {
 // reportVote records this Sentinel's vote. The first vote also stores the unfinished report, so that a record remains
 // if this Sentinel crashes during the failover.
 func (c *Core) reportVote(m *master, e *event.Event) {
-	x := c.openReport(m, outage.CauseLearnt)
+	x := c.ensureReport(m, outage.CauseLearnt)
 	isClusterSwitch := c.creditCluster(m, c.successor(m))
 	if e.RunID == c.myID {
 		x.VotedForSelf(c.now.Mono, e.Epoch)
@@ -163,7 +163,7 @@ func (c *Core) reportVote(m *master, e *event.Event) {
 // creditCluster records that Redis Cluster itself, not a Sentinel, has promoted m's successor r, if that applies, and
 // reports whether it does. r may be nil. m must have an open report.
 func (c *Core) creditCluster(m *master, r *replica) bool {
-	return r != nil && m.ofCluster() && m.openReport.CreditCluster(c.now.Mono, r.name)
+	return r != nil && m.belongsToCluster() && m.openReport.CreditCluster(c.now.Mono, r.name)
 }
 
 // reportVoteReply records a peer's reply to this Sentinel's vote request.
@@ -189,7 +189,7 @@ var losses = map[event.LogCode]string{
 // Rule: O-122.
 func (c *Core) reportLoss(e *event.Event) {
 	if m, loss := c.byName[e.Master], losses[e.Code]; m != nil && loss != "" {
-		x := c.openReport(m, outage.CauseDown)
+		x := c.ensureReport(m, outage.CauseDown)
 		x.PossibleLoss(c.now.Mono, loss, e.Payload)
 		c.emit(KeepReport{x.Snapshot()})
 	}
@@ -233,7 +233,7 @@ func (c *Core) reportSwitch(m *master, to string, isOwn bool) {
 		c.closeReport(m, outage.Superseded)
 		return
 	}
-	x := c.openReport(m, outage.CauseLearnt)
+	x := c.ensureReport(m, outage.CauseLearnt)
 	x.MasterSwitched(c.now.Mono, to, uint64(m.configEpoch), isOwn)
 	m.failovers.CountSwitch(x.Snapshot())
 	c.closeReport(m, outage.Switched)

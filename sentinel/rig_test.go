@@ -108,7 +108,7 @@ func requireNames(t *testing.T, c *Core) {
 	bearers := 0
 	for _, n := range c.names.Entries() {
 		for k, i := range n.Users.instances {
-			require.True(t, i.boundName == n && i.bearsAt == k, "%s bears another name", i.name)
+			require.True(t, i.boundName == n && i.boundNameIndex == k, "%s bears another name", i.name)
 		}
 		bearers += len(n.Users.instances)
 	}

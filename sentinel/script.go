@@ -13,7 +13,7 @@ import (
 //
 // Rule: B-920 to B-925.
 type scriptNode struct {
-	place
+	scheduleEntry
 	scripts.Queue
 }
 
@@ -27,7 +27,7 @@ func (s *scriptNode) act(c *Core) {
 	for _, order := range s.Advance(c.now.Mono, c.params.ScriptMaxRuntime) {
 		j := order.Job
 		if order.Kill {
-			c.say(event.ScriptTimeout, event.Event{Payload: fmt.Sprintf("%s %d", j.Argv[0], j.PID)}, nil)
+			c.publishEvent(event.ScriptTimeout, event.Event{Payload: fmt.Sprintf("%s %d", j.Argv[0], j.PID)}, nil)
 			c.emit(KillJob{Job: JobID(j.ID)})
 		} else {
 			c.emit(RunScript{Job: JobID(j.ID), Argv: slices.Clone(j.Argv)})
@@ -51,7 +51,7 @@ func (c *Core) scriptUp(in ScriptUp) {
 		return
 	}
 	j.Started(c.now.Mono, in.PID)
-	c.say(event.ScriptChild, event.Event{Payload: itoa(in.PID)}, nil)
+	c.publishEvent(event.ScriptChild, event.Event{Payload: itoa(in.PID)}, nil)
 	c.touch(&c.scripts)
 }
 
@@ -61,7 +61,7 @@ func (c *Core) scriptDone(in ScriptDone) {
 	if j == nil {
 		return
 	}
-	c.say(event.ScriptChildEnd, event.Event{Payload: fmt.Sprintf("%d %d %d", j.PID, in.Code, in.Signal)}, nil)
+	c.publishEvent(event.ScriptChildEnd, event.Event{Payload: fmt.Sprintf("%d %d %d", j.PID, in.Code, in.Signal)}, nil)
 	c.scriptEnded(j, in.Code, in.Signal)
 }
 
@@ -70,6 +70,6 @@ func (c *Core) scriptDone(in ScriptDone) {
 func (c *Core) scriptEnded(j *scripts.Job, code, signal int) {
 	c.touch(&c.scripts)
 	if c.scripts.Exited(j, code, signal, c.now.Mono, c.params.ScriptRetryDelay) {
-		c.say(event.ScriptError, event.Event{Payload: fmt.Sprintf("%s %d %d", j.Argv[0], signal, code)}, nil)
+		c.publishEvent(event.ScriptError, event.Event{Payload: fmt.Sprintf("%s %d %d", j.Argv[0], signal, code)}, nil)
 	}
 }

@@ -18,7 +18,7 @@ func scripted(t *testing.T, n int) (*rig, []Effect) {
 	r := newRig(t, watched("mm", "10.0.0.1", 6379, 2))
 	r.c.byName["mm"].options.NotificationScript = "/n"
 	for i := range n {
-		r.c.say(event.ODown, event.Event{Payload: fmt.Sprint(i)}, r.c.byName["mm"])
+		r.c.publishEvent(event.ODown, event.Event{Payload: fmt.Sprint(i)}, r.c.byName["mm"])
 	}
 	return r, r.step(Tick{})
 }
@@ -139,13 +139,13 @@ func TestScriptQueueIsBounded(t *testing.T) {
 	require.Empty(t, runs(es))
 	m := r.c.byName["mm"]
 	for i := range 20 {
-		r.c.say(event.ODown, event.Event{Payload: fmt.Sprint(i)}, m)
+		r.c.publishEvent(event.ODown, event.Event{Payload: fmt.Sprint(i)}, m)
 	}
 	jobs := runs(r.step(Tick{}))
 	require.Len(t, jobs, 16, "so many run at once")
 	require.Equal(t, "0", jobs[0].Argv[2])
 	for i := 20; i < 300; i++ {
-		r.c.say(event.ODown, event.Event{Payload: fmt.Sprint(i)}, m)
+		r.c.publishEvent(event.ODown, event.Event{Payload: fmt.Sprint(i)}, m)
 	}
 	require.Empty(t, runs(r.step(Tick{})))
 	require.Len(t, r.c.scripts.Jobs(), 256)

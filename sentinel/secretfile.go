@@ -28,9 +28,9 @@ func (c *Core) secretReloaded(in SecretReloaded) {
 			}
 		})
 	}
-	c.general.SecretFiles = c.general.SecretFiles.With(in.File)
+	c.globalConf.SecretFiles = c.globalConf.SecretFiles.With(in.File)
 	for _, l := range links {
-		if l.cmd.state != connClosed && !l.denied && !slices.Equal(before[l], c.credentials(l.users[0])) {
+		if l.cmd.state != connClosed && !l.needsAuth && !slices.Equal(before[l], c.credentials(l.users[0])) {
 			c.sendAuth(l, &l.cmd, c.credentials(l.users[0]))
 		}
 	}
@@ -39,22 +39,22 @@ func (c *Core) secretReloaded(in SecretReloaded) {
 // retryAuth repeats a rejected AUTH on a connection that still works with the previous password.
 // Password files are updated one host at a time, so the other side may accept it by now.
 func (c *Core) retryAuth(l *link) {
-	isStillUsable := !l.denied && l.cmd.answered
-	if l.complaints.IsActive(problems.Command, "AUTH") && isStillUsable && c.loginFromFile(l.users[0]) {
+	isStillUsable := !l.needsAuth && l.cmd.hasReplied
+	if l.openProblems.IsActive(problems.Command, "AUTH") && isStillUsable && c.usesPasswordFile(l.users[0]) {
 		c.sendAuth(l, &l.cmd, c.credentials(l.users[0]))
 	}
 }
 
 // sendAuth sends AUTH on cn, marked as secret so that traces mask it.
 func (c *Core) sendAuth(l *link, cn *conn, credentials []string) {
-	send := c.enlist(cn, pending{is: sendAuth}, [][]string{append([]string{l.word("AUTH")}, credentials...)})
+	send := c.addPending(cn, pending{kind: sendAuth}, [][]string{append([]string{l.commandName("AUTH")}, credentials...)})
 	send.Secret = true
 	c.emitNow(send)
 }
 
-// loginFromFile reports whether the password for i comes from a file.
-func (c *Core) loginFromFile(i *instance) bool {
-	files := c.general.SecretFiles
+// usesPasswordFile reports whether the password for i comes from a file.
+func (c *Core) usesPasswordFile(i *instance) bool {
+	files := c.globalConf.SecretFiles
 	if i.kind != kindPeer {
 		return c.authPassFile(i.of) != nil
 	}
@@ -64,7 +64,7 @@ func (c *Core) loginFromFile(i *instance) bool {
 
 // authPassFile returns the password file of a master or of its cluster, or nil.
 func (c *Core) authPassFile(m *master) *conf.SecretFile {
-	return c.general.SecretFiles.Find(conf.AuthPassFile, m.configuredName())
+	return c.globalConf.SecretFiles.Find(conf.AuthPassFile, m.configuredName())
 }
 
 // configuredName returns the name under which the configuration has m's options. For a shard, that is its cluster's
@@ -79,14 +79,14 @@ func (m *master) configuredName() string {
 
 // PeerLogin returns the current credentials for other Sentinels.
 func (c *Core) PeerLogin() conf.Login {
-	now := conf.State{RequirePass: c.general.RequirePass, SentinelUser: c.peerUser, SentinelPass: c.peerPass, SecretFiles: c.general.SecretFiles}
+	now := conf.State{RequirePass: c.globalConf.RequirePass, SentinelUser: c.peerUser, SentinelPass: c.peerPass, SecretFiles: c.globalConf.SecretFiles}
 	return now.PeerLogin()
 }
 
 // helloSecrets returns the secrets that verify hellos. The first one signs.
 func (c *Core) helloSecrets() []conf.Secret {
-	if f := c.general.SecretFiles.HelloFile(); f != nil {
+	if f := c.globalConf.SecretFiles.HelloFile(); f != nil {
 		return f.Values
 	}
-	return c.general.HelloSecrets
+	return c.globalConf.HelloSecrets
 }

@@ -197,8 +197,8 @@ func (m *master) recordJournal(addr replication.Addr, summary string) {
 	}
 }
 
-// journal adds i's journal summary to the current row, if its supervisor has reported one.
-func (t printer) journal(i *instance) {
+// journalField adds i's journal summary to the current row, if its supervisor has reported one.
+func (t printer) journalField(i *instance) {
 	for _, j := range i.of.journals {
 		if j.addr.Same(i.addr) {
 			t.Str(timeline.SummaryField, j.summary)

@@ -26,7 +26,7 @@ func (i *instance) resources() *status.ServerResources {
 // Rule: M-53.
 func (c *Core) serverProblems(m *master) (problems []status.ServerProblem) {
 	m.eachServer(func(i *instance) {
-		problems = append(problems, diagnose.ResourceProblems(c.subject(i), i.resources(), i == m.currentInstance())...)
+		problems = append(problems, diagnose.ResourceProblems(c.subject(i), i.resources(), i == m.announcedInstance())...)
 	})
 	return append(problems, c.replicationProblems(m)...)
 }
@@ -51,7 +51,7 @@ func (c *Core) observeStreams(m *master) {
 //
 // Rule: SY-21.
 func (m *master) lags(r *replica) bool {
-	offset, listed := r.info.Offset, m.listed(r)
+	offset, listed := r.info.Offset, m.infoEntryOf(r)
 	if offset >= m.checkpoints.Due() {
 		return false
 	}

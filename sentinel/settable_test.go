@@ -303,7 +303,7 @@ func TestRenamesAreBounded(t *testing.T) {
 	require.Equal(t, "-ERR Invalid argument 'cmd512' for SENTINEL SET 'rename-command'", rename(conf.MaxRenames, conf.MaxRenames+1))
 	require.Equal(t, "+OK", rename(0, conf.MaxRenames), "those that there are can be changed")
 	require.Len(t, r.c.byName["mm"].options.Renames, conf.MaxRenames)
-	require.Equal(t, "word7", r.c.byName["mm"].rename("CMD7"))
+	require.Equal(t, "word7", r.c.byName["mm"].commandName("CMD7"))
 	require.Equal(t, "+OK", r.line("sentinel", "set", "mm", "rename-command", "CMD7", "cmd7"))
-	require.Equal(t, "CMD7", r.c.byName["mm"].rename("CMD7"))
+	require.Equal(t, "CMD7", r.c.byName["mm"].commandName("CMD7"))
 }

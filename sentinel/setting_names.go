@@ -19,11 +19,11 @@ import (
 // resolveSettingNames keeps the IPs of the host names in those settings current. It runs in each step of m, and
 // registers m to be re-evaluated when the lookup of a candidate returns.
 func (c *Core) resolveSettingNames(m *master) {
-	if len(m.options.Candidates)+len(c.general.Zones) == 0 {
+	if len(m.options.Candidates)+len(c.globalConf.Zones) == 0 {
 		return
 	}
 	// A replica that has just connected may be one that moved, and an outage needs the current IPs.
-	since := max(c.now.Mono-findEvery/2, m.sdownSince)
+	since := max(c.now.Mono-findingsPeriod/2, m.sdownSince)
 	for _, r := range m.replicas {
 		since = max(since, r.link.cmd.upAt)
 	}
@@ -34,7 +34,7 @@ func (c *Core) resolveSettingNames(m *master) {
 			n.Users.candidateOf = append(n.Users.candidateOf, m)
 		}
 	}
-	for _, p := range c.general.Zones {
+	for _, p := range c.globalConf.Zones {
 		c.resolveSettingName(p.Key, since)
 	}
 }
@@ -49,14 +49,14 @@ func (c *Core) resolveSettingName(host string, since time.Duration) {
 	c.ipOrStartLookup(host)
 	if n := c.names.Entries()[host]; n != nil {
 		n.InSettings = true
-		c.askAgain(host, n)
+		c.resolveIfOld(host, n)
 	}
 }
 
 // settingNameResolved re-evaluates the masters whose choice of a replica depends on a lookup that has returned.
 func (c *Core) settingNameResolved(n *names.Entry[nameUsers]) {
 	for _, m := range n.Users.candidateOf {
-		if m.gone {
+		if m.isDropped {
 			continue
 		}
 		if m.shard != nil {
@@ -72,7 +72,7 @@ func (c *Core) settingNameResolved(n *names.Entry[nameUsers]) {
 func (c *Core) mayBeExcluded(r *replica) bool {
 	return slices.ContainsFunc(r.of.options.Candidates, func(p conf.Pair) bool {
 		host, port := names.CandidateHost(p)
-		return p.Value == notPreferred && port == itoa(r.addr.Port) && c.names.AwaitsFirstLookup(host)
+		return p.Value == candidateNever && port == itoa(r.addr.Port) && c.names.AwaitsFirstLookup(host)
 	})
 }
 
@@ -90,7 +90,7 @@ func (c *Core) unmatchedSettings(m *master) (all []diagnose.Unmatched) {
 	for _, p := range m.options.Candidates {
 		host, _ := names.CandidateHost(p)
 		isNamed := func(i *instance) bool { return i.kind != kindPeer && c.names.IsCandidate(p, i.addr) }
-		if !c.names.AwaitsFirstLookup(host) && c.lacks(m.family(), m, isNamed) {
+		if !c.names.AwaitsFirstLookup(host) && c.hasNoMatch(m.family(), m, isNamed) {
 			addLine(diagnose.SettingCandidate, p, host)
 		}
 	}
@@ -99,13 +99,13 @@ func (c *Core) unmatchedSettings(m *master) (all []diagnose.Unmatched) {
 		mayBeInZone := func(i *instance) bool {
 			return i.kind != kindPeer && (equalFold(c.zone(i), zone) || i.infoAt == never && !i.sdown)
 		}
-		if zone != "" && c.lacks(m.family(), m, mayBeInZone) {
+		if zone != "" && c.hasNoMatch(m.family(), m, mayBeInZone) {
 			all = append(all, diagnose.Unmatched{Setting: diagnose.SettingPreferZone, Key: zone})
 		}
 	}
-	for _, p := range c.general.Zones {
+	for _, p := range c.globalConf.Zones {
 		isNamed := func(i *instance) bool { return c.names.ZoneMatch(p.Key, i.addr) >= 0 }
-		if !c.names.AwaitsFirstLookup(p.Key) && c.lacks(c.masters, m, isNamed) {
+		if !c.names.AwaitsFirstLookup(p.Key) && c.hasNoMatch(c.masters, m, isNamed) {
 			addLine(diagnose.SettingZoneOf, p, p.Key)
 		}
 	}
@@ -120,9 +120,9 @@ func (m *master) family() []*master {
 	return []*master{m}
 }
 
-// lacks reports whether no instance of masters matches. It is false unless m is the first of them, so that an
+// hasNoMatch reports whether no instance of masters matches. It is false unless m is the first of them, so that an
 // unmatched setting is reported once, and while a master may still reveal replicas in its first INFO.
-func (c *Core) lacks(masters []*master, m *master, matches func(*instance) bool) bool {
+func (c *Core) hasNoMatch(masters []*master, m *master, matches func(*instance) bool) bool {
 	if len(masters) == 0 || masters[0] != m {
 		return false
 	}

@@ -20,7 +20,7 @@ func TestSettingsMatchByNameOrIP(t *testing.T) {
 	port := ":" + itoa(first.addr.Port)
 	m.options.PreferZone = "a,c"
 	m.options.Candidates = []conf.Pair{{Key: "backup.example" + port, Value: "never"}, {Key: "typo.example" + port, Value: "never"}, {Key: "192.0.2.1" + port, Value: "avoid"}}
-	r.wait(findEvery * 2)
+	r.wait(findingsPeriod * 2)
 	unmatched := func() (texts []string) {
 		m.eachInstance(func(i *instance) { i.infoAt = r.c.now.Mono })
 		for _, f := range r.c.findings(m) {
@@ -36,8 +36,8 @@ func TestSettingsMatchByNameOrIP(t *testing.T) {
 	r.step(Resolved{Host: "rack.example", IPs: []string{second.addr.IP}})
 	r.step(Resolved{Host: "typo.example", Reason: "no such host"})
 	require.False(t, r.c.mayBeExcluded(second))
-	require.Equal(t, "never", r.c.candidacy(first))
-	require.Empty(t, r.c.candidacy(second))
+	require.Equal(t, "never", r.c.candidateSetting(first))
+	require.Empty(t, r.c.candidateSetting(second))
 	require.Equal(t, "a", r.c.zone(&second.instance))
 	require.Equal(t, 1, r.c.decision(m).preferenceOrder(second.name), "its zone is preferred")
 	require.Equal(t, 2, r.c.decision(m).preferenceOrder(first.name))
@@ -48,12 +48,12 @@ func TestSettingsMatchByNameOrIP(t *testing.T) {
 		"zone-of 192.0.2.0/24 b has no effect: it matches no known server or Sentinel. Correct or remove the setting",
 	}, unmatched())
 
-	r.wait(findEvery)
+	r.wait(findingsPeriod)
 
 	r.step(Resolved{Host: "backup.example", Reason: "timeout"})
-	require.Equal(t, "never", r.c.candidacy(first), "a DNS outage must not lift the exclusion")
+	require.Equal(t, "never", r.c.candidateSetting(first), "a DNS outage must not lift the exclusion")
 
 	// The reverse: the replica is known by name, and the line has another IP of that name.
 	first.addr.Host, m.options.Candidates = "backup.example", []conf.Pair{{Key: "192.0.2.9" + port, Value: "never"}}
-	require.Equal(t, "never", r.c.candidacy(first))
+	require.Equal(t, "never", r.c.candidateSetting(first))
 }

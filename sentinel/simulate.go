@@ -26,5 +26,5 @@ func (c *Core) simulateCrash(point simulation) {
 	}
 	c.logLine(event.LevelWarning, "Sentinel CRASH because of SENTINEL simulate-failure")
 	c.emit(Exit{Code: crashStatus})
-	c.dying = true
+	c.isExiting = true
 }

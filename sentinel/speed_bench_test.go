@@ -56,7 +56,7 @@ func tickStep(f *crowd) func() { return func() { f.c.Step(f.now, Tick{}) } }
 // pingStep is a PING that goes out and its PONG.
 func pingStep(f *crowd) func() {
 	l := f.someReplica().link
-	l.waits = false
+	l.isPingPending = false
 	l.cmd.pending.clear()
 	var pong Answer
 	var in Input
@@ -86,7 +86,7 @@ func infoStep(line, other string) func(f *crowd) func() {
 		k := 0
 		return func() {
 			r.link.cmd.pending.clear()
-			r.link.cmd.pending.push(pending{tag: makeTag(r.link.cmd.id, tagMask), is: sendInfo, inst: &r.instance})
+			r.link.cmd.pending.push(pending{tag: makeTag(r.link.cmd.id, tagMask), kind: sendInfo, inst: &r.instance})
 			f.c.Step(f.now, ins[k%len(ins)])
 			k++
 		}

@@ -27,8 +27,8 @@ const (
 	minAbsenceGrace = 3 * time.Second
 	// joinPoll is how often a replica is polled while only its rewrite keeps it from joining.
 	joinPoll = 200 * time.Millisecond
-	// recordPatience is how long the record of a new config epoch may take to arrive before an election creates another.
-	recordPatience = 500 * time.Millisecond
+	// recordArrivalTimeout is how long the record of a new config epoch may take to arrive before an election creates another.
+	recordArrivalTimeout = 500 * time.Millisecond
 )
 
 // syncState is a master's synchronous mode. The zero value is a mode that was never on.
@@ -50,11 +50,11 @@ type syncState struct {
 	retryAt      time.Duration // the earliest start of the next change
 	failures     int           // consecutive failed changes, for the backoff
 
-	emptiedRunID string // a process that was found empty when it was promoted
-	durableRunID string // the master process that runs with appendfsync always
-	askedRunID   string // the process that was last queried for appendfsync, on the connection askedOn
-	askedOn      LinkID
-	asking       bool // that query is in flight
+	emptiedRunID             string // a process that was found empty when it was promoted
+	durableRunID             string // the master process that runs with appendfsync always
+	durabilityQueryRunID     string // the process that was last queried for appendfsync, on the connection durabilityQueryConn
+	durabilityQueryConn      LinkID
+	isDurabilityQueryPending bool // that query is in flight
 
 	sharedLoginUntil time.Duration // until then, an embedded proxy is assumed to use this Sentinel's login
 
@@ -100,12 +100,12 @@ func (c *Core) stepSync(m *master) {
 	}
 	if target := c.syncTarget(m); target != s.target {
 		s.target, s.failures, s.retryAt = target, 0, 0
-		c.syncChanged(m)
+		c.rescheduleAfterSyncChange(m)
 	}
 	s.spansHosts = m.spansHosts()
 	m.rememberPriorities()
-	c.learnMembers(m)
-	c.askDurability(m)
+	c.monitorMembers(m)
+	c.queryDurability(m)
 	c.testServers(m)
 	c.resyncUpgraded(m)
 	c.repairRejecting(m)
@@ -119,9 +119,9 @@ func (c *Core) stepSync(m *master) {
 	c.logSyncStatus(m)
 }
 
-// syncChanged reschedules everything that depends on the record or the settings, and makes the next notice to each
+// rescheduleAfterSyncChange reschedules everything that depends on the record or the settings, and makes the next notice to each
 // peer urgent.
-func (c *Core) syncChanged(m *master) {
+func (c *Core) rescheduleAfterSyncChange(m *master) {
 	m.eachInstance(func(i *instance) { c.touch(i) })
 	for _, p := range m.peers {
 		p.sync.urgent = true
@@ -148,16 +148,16 @@ func (c *Core) adoptRecord(m *master, record syncrep.Record) {
 	m.options.SyncRecord = record.String()
 	m.failover.sync.reset() // its offsets belong to the previous record
 	c.adoptEpoch(quorum.Epoch(record.Epoch), m)
-	c.changeMaster(m)
-	c.syncChanged(m)
-	m.eachInstance(c.askAnew)
+	c.markMasterChanged(m)
+	c.rescheduleAfterSyncChange(m)
+	m.eachInstance(c.requestInfoNow)
 	c.touch(m.link) // the reconnection delay depends on the mode
-	c.judgeDown(&m.instance)
+	c.updateSDown(&m.instance)
 }
 
-// learnMembers starts monitoring each member replica of the record, even one that the master has never listed to this
+// monitorMembers starts monitoring each member replica of the record, even one that the master has never listed to this
 // Sentinel. A failover needs the offsets of the members, and the master may be down by then.
-func (c *Core) learnMembers(m *master) {
+func (c *Core) monitorMembers(m *master) {
 	if !m.hasCurrentRecord() || m.failover.state != stateNone {
 		return
 	}
@@ -175,7 +175,7 @@ func (c *Core) learnMembers(m *master) {
 		if !c.resolveHostnames {
 			host = member.Addr.Shown(false)
 		}
-		c.learnReplica(m, replication.Reported{Host: host, Port: member.Addr.Port})
+		c.addListedReplica(m, replication.Reported{Host: host, Port: member.Addr.Port})
 	}
 }
 
@@ -207,12 +207,12 @@ func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 		s.Stopped = !r.connected() && r.link.refusals > 0
 		s.Incomplete = c.isIncomplete(&r.instance)
 		s.StaleFile = r.hasOutdatedFiles()
-		s.Unwanted = c.candidacy(r) == notPreferred && !r.process.doubt.stayedOut
+		s.Unwanted = c.candidateSetting(r) == candidateNever && !r.process.doubt.stayedOut
 		s.Rejecting, s.StoppedGroup = r.isRejecting(), r.process.doubt.rejections.StoppedGroup
 		s.FlushesEarly = r.process.fitness.earlyFlush != ""
 		s.Stalled = slices.ContainsFunc(stalled, s.Addr.Same)
 		// A member must be promotable and reconfigurable, and each role change runs CLIENT KILL.
-		s.Excluded = c.candidacy(r) == notPreferred || c.leavesAlone(r) || r.isNode() || r.process.fitness.killDenied
+		s.Excluded = c.candidateSetting(r) == candidateNever || c.mustNotReconfigure(r) || r.isClusterNode() || r.process.fitness.killDenied
 		servers = append(servers, s)
 	}
 	return servers
@@ -224,11 +224,11 @@ func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 //
 // Rule: SY-8.
 func (c *Core) listedHost(m *master, r *replica) string {
-	if m.listed(r) != nil {
+	if m.infoEntryOf(r) != nil {
 		return r.addr.Host
 	}
 	for _, listed := range m.info.Replicas {
-		if addr, ok := c.addressAsKnown(listed.Host, listed.Port); ok && addr.Same(r.addr) {
+		if addr, ok := c.cachedAddress(listed.Host, listed.Port); ok && addr.Same(r.addr) {
 			return listed.Host
 		}
 	}
@@ -239,7 +239,7 @@ func (c *Core) listedHost(m *master, r *replica) string {
 // on, only the record's own master process is known to have every acknowledged write. Before that, any working master
 // qualifies if it permits CLIENT KILL, which the leader needs to disconnect asynchronous proxies.
 func (m *master) mayKeepMaster(s *syncrep.Server) bool {
-	if m.sdown || m.isNode() {
+	if m.sdown || m.isClusterNode() {
 		return false
 	}
 	if m.synchronous() {
@@ -338,15 +338,15 @@ func (m *master) syncInstance(k int) *instance {
 
 // syncChangeTime returns when this Sentinel may start an election for another record. It returns farAway if no change
 // is needed or too few Sentinels are reachable to win. A missing record may still be in flight from a peer, so that
-// case waits for recordPatience.
+// case waits for recordArrivalTimeout.
 func (c *Core) syncChangeTime(m *master) time.Duration {
 	s := &m.sync
-	if !s.changeNeeded || c.usable(m) < quorum.Need(m.voters(), m.options.Quorum) {
+	if !s.changeNeeded || c.usableSentinels(m) < quorum.Need(m.voters(), m.options.Quorum) {
 		return farAway
 	}
 	since := s.changeSince
 	if m.synchronous() && !m.hasCurrentRecord() {
-		since += recordPatience
+		since += recordArrivalTimeout
 	}
 	return max(since, s.retryAt)
 }
@@ -426,12 +426,12 @@ func (c *Core) ensureSafeToRepoint(m *master, r *replica) bool {
 		return false // its role may have changed since its last INFO
 	}
 	if m.failover.state == stateReconfSlaves {
-		return c.ensureRecordConfirmed(m, r.link.cmd.triedAt)
+		return c.ensureRecordConfirmed(m, r.link.cmd.dialedAt)
 	}
 	// Outside its own failover, this Sentinel must also rule out that the master has restarted, and that
 	// r's last change of role was a promotion by another leader.
 	intact := m.reportedOnThisConnection() && m.sync.record.Intact(&syncrep.Server{Info: &m.info})
-	return intact && c.ensureRecordConfirmed(m, max(r.roleSince, r.confSince, r.link.cmd.triedAt))
+	return intact && c.ensureRecordConfirmed(m, max(r.roleSince, r.upstreamSince, r.link.cmd.dialedAt))
 }
 
 // joinsImmediately reports whether r may be pointed to m without the usual delay, because it was started as a replica
@@ -440,7 +440,7 @@ func (c *Core) ensureSafeToRepoint(m *master, r *replica) bool {
 //
 // Rule: SY-11.
 func (c *Core) joinsImmediately(m *master, r *replica) bool {
-	return m.awaitsRole(&r.info) && m.followedBy(r) == nil && r.runID != r.followedAs && c.confirmed(m)
+	return m.awaitsRole(&r.info) && m.sourceReplicaOf(r) == nil && r.runID != r.followedAs && c.isConfirmedByMajority(m)
 }
 
 // checkSyncSetting returns the error reply if SENTINEL SET must not raise sync-replicas to k. Proxies hold all
@@ -448,7 +448,7 @@ func (c *Core) joinsImmediately(m *master, r *replica) bool {
 //
 // Rule: SY-1.
 func (c *Core) checkSyncSetting(m *master, k int) error {
-	setting := diagnose.SyncSetting{Master: m.name, Wanted: k, IsClusterNode: m.isNode(), Peer: c.describeUnsupportedPeer(m)}
+	setting := diagnose.SyncSetting{Master: m.name, Wanted: k, IsClusterNode: m.isClusterNode(), Peer: c.describeUnsupportedPeer(m)}
 	for _, r := range m.replicas {
 		if c.mayJoin(&r.instance) {
 			setting.Promotable++
@@ -471,15 +471,15 @@ func (c *Core) applySyncSetting(m *master, before int) string {
 		return err.Error()
 	}
 	m.sync.lowered = k < inForce
-	c.syncChanged(m)
+	c.rescheduleAfterSyncChange(m)
 	return ""
 }
 
-// refusesHolder reports whether a proxy must get no lease because it predates the mode and would not wait for
+// isProxyTooOld reports whether a proxy must get no lease because it predates the mode and would not wait for
 // replicas. A proxy shows its support by the suffix of its holder name.
 //
 // Rule: SY-7.
-func (m *master) refusesHolder(holder string) bool {
+func (m *master) isProxyTooOld(holder string) bool {
 	return m.wantsSync() && !strings.HasSuffix(holder, syncrep.HolderSuffix)
 }
 
@@ -488,4 +488,4 @@ func (s *syncState) postponeRetry(now time.Duration) { s.retryAt = max(s.retryAt
 
 // noteSharedLogin records that an embedded proxy uses this Sentinel's login, so that SENTINEL SET also tests the
 // commands that the proxy needs.
-func (s *syncState) noteSharedLogin(now time.Duration) { s.sharedLoginUntil = now + leaseWant }
+func (s *syncState) noteSharedLogin(now time.Duration) { s.sharedLoginUntil = now + leaseDemandWindow }

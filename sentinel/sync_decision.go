@@ -25,7 +25,7 @@ func (c *Core) decideSynchronously(d *decision, g *bestcopy.Group, want *failove
 		// Proxies may acknowledge writes until the election, so earlier INFO can lack some.
 		since = attempt.electedAt
 		// Reuse the offset that promoteMember has found. One with a replID is from keepMaster and does not apply.
-		if attempt.sync.bounded && attempt.sync.replID == "" {
+		if attempt.sync.hasRequired && attempt.sync.replID == "" {
 			request.Required = attempt.sync.required
 		}
 	}

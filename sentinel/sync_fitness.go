@@ -58,8 +58,8 @@ func (m *master) eachServer(visit func(*instance)) {
 // testServer sends the tests to i, unless it is a cluster node or may receive only read-only queries. With barrier, it
 // also tests the commands with which a proxy confirms writes.
 func (c *Core) testServer(i *instance, barrier bool) {
-	isUnmanaged := i.isNode() || i.replica != nil && c.leavesAlone(i.replica)
-	if !i.reportedOnThisConnection() || i.link.full() || isUnmanaged {
+	isUnmanaged := i.isClusterNode() || i.replica != nil && c.mustNotReconfigure(i.replica)
+	if !i.reportedOnThisConnection() || i.link.isFull() || isUnmanaged {
 		return
 	}
 	m, f, cn := i.of, &i.process.fitness, &i.link.cmd
@@ -69,12 +69,12 @@ func (c *Core) testServer(i *instance, barrier bool) {
 	f.testedOn, f.testedAt, f.barrierDenied = cn.id, c.now.Mono, false
 	send := func(kind sendKind, command ...string) {
 		f.pending++
-		c.sendNow(cn, pending{is: kind, inst: i}, command)
+		c.sendNow(cn, pending{kind: kind, inst: i}, command)
 	}
-	send(sendKillTest, m.rename("CLIENT"), "KILL", "ID", noClientID)
+	send(sendKillTest, m.commandName("CLIENT"), "KILL", "ID", noClientID)
 	// CONFIG GET reveals masterauth, so ACL users rarely have it, and a denial would raise alerts.
 	if m.options.AuthUser == nil {
-		send(sendFlushTest, m.rename("CONFIG"), "GET", "repl-diskless-load")
+		send(sendFlushTest, m.commandName("CONFIG"), "GET", "repl-diskless-load")
 	}
 	if barrier {
 		send(sendBarrierTest, "WAIT", "0", "1")
@@ -124,7 +124,7 @@ func (c *Core) unfitServer(m *master, counts func(*instance) bool) (unfit *diagn
 
 // mayJoin reports whether i is the master or a replica that the operator wants as a member.
 func (c *Core) mayJoin(i *instance) bool {
-	return i.replica == nil || i.info.Priority != 0 && c.candidacy(i.replica) != notPreferred
+	return i.replica == nil || i.info.Priority != 0 && c.candidateSetting(i.replica) != candidateNever
 }
 
 // serverDenyingBarrier returns the address of the first possible member that denies this Sentinel's login
@@ -141,7 +141,7 @@ func (c *Core) serverDenyingBarrier(m *master) (address string) {
 // pendingSet is a SENTINEL SET that turns the mode on and waits for the tests. Once the setting is
 // accepted, proxies hold all commands, so a missing permission would be an outage.
 type pendingSet struct {
-	place
+	scheduleEntry
 	id            ReqID
 	of            *master
 	args          []string
@@ -153,7 +153,7 @@ type pendingSet struct {
 // whether it has deferred the request; pendingSet.act then applies it and replies.
 func (c *Core) postponeSet(m *master, in Request) bool {
 	namesOption := slices.ContainsFunc(in.Args[3:], func(arg []byte) bool { return equalFold(string(arg), conf.SyncReplicasOption) })
-	if !namesOption || m.wantsSync() || m.shard != nil || len(c.pendingSets) >= preparationMost {
+	if !namesOption || m.wantsSync() || m.shard != nil || len(c.pendingSets) >= maxPreparations {
 		return false
 	}
 	s := &pendingSet{id: in.ID, of: m, notExecutable: slices.Clone(in.NotExecutable), deadline: c.now.Mono + preparationTime}
@@ -180,9 +180,9 @@ func (s *pendingSet) act(c *Core) {
 		return
 	}
 	c.pendingSets = slices.DeleteFunc(c.pendingSets, func(other *pendingSet) bool { return other == s })
-	c.drop(s)
-	if s.of.gone {
-		c.refuse(s.id, textNoMaster)
+	c.unschedule(s)
+	if s.of.isDropped {
+		c.replyError(s.id, textNoMaster)
 		return
 	}
 	in := Request{ID: s.id, NotExecutable: s.notExecutable}
@@ -192,12 +192,12 @@ func (s *pendingSet) act(c *Core) {
 	c.applyOptions(s.of, nil, in)
 }
 
-// proxyRefusing handles SENTINEL LEASE <holder> <serial> REFUSING <master> <error>, with which a proxy reports that
+// handleProxyRefusal handles SENTINEL LEASE <holder> <serial> REFUSING <master> <error>, with which a proxy reports that
 // the master denies its login or commands. The Sentinel cannot test the login of a standalone proxy itself.
-func (c *Core) proxyRefusing(in Request) {
+func (c *Core) handleProxyRefusal(in Request) {
 	m := c.byName[string(in.Args[5])]
 	if m == nil {
-		c.refuse(in.ID, textNoMaster)
+		c.replyError(in.ID, textNoMaster)
 		return
 	}
 	m.fleet.NoteRefusal(string(in.Args[2]), problems.Printable(in.Client), problems.Printable(string(in.Args[6])), c.now.Mono)

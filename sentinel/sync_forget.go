@@ -15,11 +15,11 @@ import (
 //
 // Rule: SY-8.
 
-// refuseForgetMember returns the reason why SENTINEL FORGET must not remove r, or nil. The members cannot change while
+// forgetMemberRefusal returns the reason why SENTINEL FORGET must not remove r, or nil. The members cannot change while
 // the master is down, and the master and k replicas must remain to acknowledge writes.
 //
 // Rule: SY-8.
-func (m *master) refuseForgetMember(r *replica) refusal.Reason {
+func (m *master) forgetMemberRefusal(r *replica) refusal.Reason {
 	s := &m.sync
 	switch {
 	case !s.isMember(r.addr):
@@ -57,7 +57,7 @@ func (c *Core) reviewForgotten(m *master) {
 			return false
 		case c.isMember(r) || startedAsReplica(&r.info): // it has the group's history, or waits for a master
 			c.logLine(event.LevelWarning, "Replica "+r.name+" of '"+m.name+"' returned before it left the synchronous group, so SENTINEL FORGET is cancelled")
-			c.askAnew(&r.instance)
+			c.requestInfoNow(&r.instance)
 			return true
 		}
 		return false
@@ -66,7 +66,7 @@ func (c *Core) reviewForgotten(m *master) {
 		return
 	}
 	for _, addr := range m.sync.forgotten {
-		if r := m.findReplica(addr); r != nil && m.listed(r) == nil {
+		if r := m.findReplica(addr); r != nil && m.infoEntryOf(r) == nil {
 			c.removeReplica(m, r)
 		}
 	}

@@ -22,11 +22,11 @@ const (
 
 // peerSync is the state of the exchange of notices with one peer.
 type peerSync struct {
-	heard   bool // a notice has been received, so setting is valid
-	setting syncrep.Setting
-	request syncrep.Notice // the latest notice that the peer has sent as a request
-	reply   syncrep.Notice // the peer's latest reply, to a request sent at askedAt
-	askedAt time.Duration
+	hasSetting       bool // a notice has been received, so setting is valid
+	setting          syncrep.Setting
+	request          syncrep.Notice // the latest notice that the peer has sent as a request
+	reply            syncrep.Notice // the peer's latest reply, to a request sent at replyRequestedAt
+	replyRequestedAt time.Duration
 	// refusal is the peer's error reply to the last notice, on the connection refusedOn.
 	refusal   string
 	refusedOn LinkID
@@ -44,32 +44,32 @@ func (c *Core) syncCommand(in Request) {
 	switch {
 	case m == nil:
 	case m.shard != nil:
-		c.refuse(in.ID, "ERR Synchronous mode is not supported for a cluster shard")
+		c.replyError(in.ID, "ERR Synchronous mode is not supported for a cluster shard")
 	case len(in.Args) == 3:
 		c.showSync(in.ID, m)
 	case equalFold(string(in.Args[3]), "NOTICE"):
-		c.answerNotice(in, m)
+		c.replyToNotice(in, m)
 	default:
-		c.refuse(in.ID, "ERR syntax error")
+		c.replyError(in.ID, "ERR syntax error")
 	}
 }
 
-// answerNotice applies a peer's notice and replies with this Sentinel's, so that one round trip updates both sides.
-func (c *Core) answerNotice(in Request, m *master) {
+// replyToNotice applies a peer's notice and replies with this Sentinel's, so that one round trip updates both sides.
+func (c *Core) replyToNotice(in Request, m *master) {
 	var words []string
 	for _, arg := range in.Args[4:min(len(in.Args), 4+syncrep.MaxNoticeWords)] {
 		words = append(words, string(arg))
 	}
 	n, err := syncrep.ParseNotice(words)
 	if err != nil {
-		c.refuse(in.ID, "ERR Invalid argument for SENTINEL SYNC NOTICE: "+err.Error())
+		c.replyError(in.ID, "ERR Invalid argument for SENTINEL SYNC NOTICE: "+err.Error())
 		return
 	}
 	// Only a known peer's notice is applied. An unknown Sentinel still gets the record in the reply,
 	// because it must not act as if the mode were off.
-	if p := m.findPeer(n.RunID); p != nil && p.counts() {
+	if p := m.findPeer(n.RunID); p != nil && p.countsAsVoter() {
 		p.sync.request = n
-		c.hearNotice(p, &n)
+		c.applyNotice(p, &n)
 	}
 	own := c.notice(m)
 	var reply []resp.Value
@@ -98,11 +98,11 @@ func (c *Core) enforcesSync(m *master) bool {
 	return m.synchronous() && c.now.Mono >= m.sync.asyncUntil
 }
 
-// hearNotice applies a notice from p, whether request or reply. It adopts a newer record unless its epoch is
+// applyNotice applies a notice from p, whether request or reply. It adopts a newer record unless its epoch is
 // implausibly high, which could exhaust the epochs.
-func (c *Core) hearNotice(p *peer, n *syncrep.Notice) {
+func (c *Core) applyNotice(p *peer, n *syncrep.Notice) {
 	m := p.of
-	p.sync.heard, p.sync.setting = true, n.Setting
+	p.sync.hasSetting, p.sync.setting = true, n.Setting
 	isNewer := n.Record.Epoch > m.sync.record.Epoch
 	if isNewer && !quorum.Absurd(c.epoch, quorum.Epoch(n.Record.Epoch)) {
 		record := n.Record
@@ -119,7 +119,7 @@ func (c *Core) hearNotice(p *peer, n *syncrep.Notice) {
 func (c *Core) sendNotices(m *master) {
 	for _, p := range m.peers {
 		s, cn := &p.sync, &p.link.cmd
-		canSend := p.connected() && !p.mute() && !p.link.full()
+		canSend := p.connected() && !p.isDisplaced() && !p.link.isFull()
 		if !canSend || s.sentOn == cn.id { // at most one notice is in flight
 			continue
 		}
@@ -140,7 +140,7 @@ func (c *Core) sendNotices(m *master) {
 func (c *Core) sendNotice(p *peer) {
 	own := c.notice(p.of)
 	p.sync.sentAt, p.sync.sentOn, p.sync.urgent = c.now.Mono, p.link.cmd.id, false
-	c.sendNow(&p.link.cmd, pending{is: sendNotice, inst: &p.instance}, append([]string{"SENTINEL", "SYNC", p.of.name, "NOTICE"}, own.Words()...))
+	c.sendNow(&p.link.cmd, pending{kind: sendNotice, inst: &p.instance}, append([]string{"SENTINEL", "SYNC", p.of.name, "NOTICE"}, own.Words()...))
 }
 
 // noticeReply handles p's reply to a notice. It keeps an error, which can show that p does not support the mode. It
@@ -150,7 +150,7 @@ func (c *Core) noticeReply(p *peer, v resp.Value, sent pending) {
 	s.sentOn, s.refusal = 0, ""
 	c.touch(&m.node)
 	if v.Kind == resp.Error {
-		s.refusal, s.refusedOn = c.words(p.link, v.Str), p.link.cmd.id
+		s.refusal, s.refusedOn = c.printableError(p.link, v.Str), p.link.cmd.id
 		return
 	}
 	var words []string
@@ -161,9 +161,9 @@ func (c *Core) noticeReply(p *peer, v resp.Value, sent pending) {
 	if err != nil || n.RunID != p.runID {
 		return
 	}
-	s.reply, s.askedAt = n, sent.at
-	c.hearNotice(p, &n)
-	c.confirmedByPeer(m)
+	s.reply, s.replyRequestedAt = n, sent.sentAt
+	c.applyNotice(p, &n)
+	c.reconsiderStrayReplicas(m)
 }
 
 func (m *master) peerWantsSync() bool {
@@ -179,10 +179,10 @@ func (c *Core) syncTarget(m *master) int {
 	settings := []syncrep.Setting{m.syncSetting()}
 	for _, p := range m.peers {
 		switch {
-		case !p.counts() || p.sdown || !p.connected():
+		case !p.countsAsVoter() || p.sdown || !p.connected():
 		case p.lacksSync():
 			settings = append(settings, syncrep.Setting{})
-		case p.sync.heard:
+		case p.sync.hasSetting:
 			settings = append(settings, p.sync.setting)
 		}
 	}
@@ -210,7 +210,7 @@ func (p *peer) lacksSync() bool {
 func (c *Core) unsupportedSyncPeer(m *master) *peer {
 	for _, p := range m.peers {
 		denied := p.sync.refusedOn == p.link.cmd.id && strings.HasPrefix(p.sync.refusal, "NOPERM")
-		if p.counts() && p.connected() && !p.sdown && (p.lacksSync() || denied) {
+		if p.countsAsVoter() && p.connected() && !p.sdown && (p.lacksSync() || denied) {
 			return p
 		}
 	}
@@ -248,7 +248,7 @@ func (c *Core) ensureRecordConfirmed(m *master, since time.Duration) bool {
 	confirmed := 1 // this Sentinel
 	for _, p := range m.peers {
 		switch s := &p.sync; {
-		case s.askedAt >= since && s.reply.Confirms(&m.sync.record) && p.counts():
+		case s.replyRequestedAt >= since && s.reply.Confirms(&m.sync.record) && p.countsAsVoter():
 			confirmed++
 		case s.sentAt < since && !s.urgent:
 			s.urgent = true

@@ -53,8 +53,8 @@ func (m *master) setPriority(addr replication.Addr, priority int) {
 
 // placement returns the criteria by which the operator ranks i as a master: candidate preference, priority and zone.
 func (c *Core) placement(i *instance) failback.Placement {
-	p := failback.Placement{Preference: preferenceRanks[c.candidacyOf(i)], Zone: c.zoneRank(i), IsPriorityUnknown: true}
-	if c.candidacyOf(i) == notPreferred {
+	p := failback.Placement{Preference: preferenceRanks[c.candidateSettingOf(i)], Zone: c.zoneRank(i), IsPriorityUnknown: true}
+	if c.candidateSettingOf(i) == candidateNever {
 		p.Preference = preferenceRanks["avoid"] + 1
 	}
 	for _, known := range i.of.priorities {
@@ -75,8 +75,8 @@ func (c *Core) outranksMaster(r *replica) (by string, isCertain bool) {
 	return own.Outranks(c.placement(&r.of.instance))
 }
 
-// mayTakeOver reports whether a planned switchover may promote r.
-func (c *Core) mayTakeOver(r *replica) bool {
+// isSwitchoverCandidate reports whether a planned switchover may promote r.
+func (c *Core) isSwitchoverCandidate(r *replica) bool {
 	m := r.of
 	isMember := !m.synchronous() || m.sync.record.HasProcess(r.runID)
 	return !r.sdown && r.info.LinkUp && isMember && r.hasConfiguredPriority() && c.mayJoin(&r.instance)
@@ -108,7 +108,7 @@ func (c *Core) preferredServer(m *master) (address, by string) {
 		return "", ""
 	}
 	best := c.bestPlaced(m, func(r *replica) bool {
-		return c.mayTakeOver(r) && !r.process.cannotSave && !r.isNewerThanAnother()
+		return c.isSwitchoverCandidate(r) && !r.process.cannotSave && !r.isNewerThanAnother()
 	})
 	if best == nil {
 		return "", ""

@@ -30,7 +30,7 @@ type repairPlan struct {
 // infoCommand returns the INFO command that polls i. In synchronous mode, a server with modules must also return its
 // command statistics, which distinguish harmless failures of module commands from rejections.
 func (i *instance) infoCommand() []string {
-	command := []string{i.link.word("INFO")}
+	command := []string{i.link.commandName("INFO")}
 	if !i.of.wantsSync() || !i.process.doubt.rejections.Failures.NeedsCommandStats() {
 		return command
 	}
@@ -56,13 +56,13 @@ func (c *Core) observeMasterFailures(m *master) {
 		return
 	}
 	m.process.doubt.rejections.Failures.Observe(&m.info, m.infoText)
-	c.findLoneFailures(m)
+	c.markLoneModuleFailures(m)
 }
 
-// findLoneFailures marks as rejecting each replica on which a module command has failed although the master or a
+// markLoneModuleFailures marks as rejecting each replica on which a module command has failed although the master or a
 // member executed it. A module may replicate a command that fails on every server, which is harmless, so only this
 // comparison shows a loss. The last INFO of a server that is down still counts.
-func (c *Core) findLoneFailures(m *master) {
+func (c *Core) markLoneModuleFailures(m *master) {
 	witnesses := []*syncrep.Failures{&m.process.doubt.rejections.Failures}
 	for _, r := range m.replicas {
 		if m.sync.record.HasProcess(r.process.runID) && !c.isIncomplete(&r.instance) {
@@ -156,7 +156,7 @@ func (c *Core) planRepair(m *master) *replica {
 func (c *Core) leadsRepair(m *master) bool {
 	var recent []syncrep.Notice
 	for _, p := range m.peers {
-		if p.counts() && p.sync.askedAt >= c.now.Mono-confirmationAge {
+		if p.countsAsVoter() && p.sync.replyRequestedAt >= c.now.Mono-confirmationAge {
 			recent = append(recent, p.sync.reply)
 		}
 	}

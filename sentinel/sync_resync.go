@@ -27,8 +27,8 @@ const (
 	resyncRetry = 30 * time.Second
 )
 
-// copyDoubt is what a Sentinel remembers about one replica process for these rules.
-type copyDoubt struct {
+// copyIntegrity is what a Sentinel remembers about one replica process for these rules.
+type copyIntegrity struct {
 	resyncAt   time.Duration // when this Sentinel forces a full sync; 0 = not scheduled
 	resyncedAt time.Duration // when a full sync from the master began; 0 = none is in progress
 
@@ -53,29 +53,29 @@ func (c *Core) setIncomplete(i *instance, incomplete bool) {
 		i.process.doubt.rejections.Clear()
 	}
 	if i.of.copies.history.SetIncomplete(c.replicaName(i.addr), incomplete) {
-		c.changeMaster(i.of)
+		c.markMasterChanged(i.of)
 	}
 }
 
-// observeDoubts checks a replica's latest INFO for signs that it lacks commands, and for a full sync that repairs it.
-func (c *Core) observeDoubts(r *replica) {
+// observeCopyIntegrity checks a replica's latest INFO for signs that it lacks commands, and for a full sync that repairs it.
+func (c *Core) observeCopyIntegrity(r *replica) {
 	m, in, doubt := r.of, &r.info, &r.process.doubt
 	if m.wantsSync() {
 		c.observeRejections(r)
 		isOut := doubt.stayedOut || (m.synchronous() && !m.sync.record.HasProcess(in.RunID))
-		doubt.stayedOut = isOut && c.candidacy(r) == notPreferred
+		doubt.stayedOut = isOut && c.candidateSetting(r) == candidateNever
 	}
 	if !m.wantsSync() || in.Role != replication.Replica {
 		return
 	}
 	hasResynced := doubt.fullSyncs.Observe(in, r.infoText)
 	doubt.rejections.ObserveLink(c.now.Mono, in.LinkUp, hasResynced, c.isIncomplete(&r.instance))
-	c.findLoneFailures(m)
+	c.markLoneModuleFailures(m)
 	if !m.synchronous() {
 		return
 	}
 
-	source := m.followedBy(r)
+	source := m.sourceReplicaOf(r)
 	follows := r.followsAddr(m.addr) || in.ReplID == m.sync.record.ReplID
 	skips := follows && !in.Version.CanFollow(m.process.version)
 	copiesGaps := in.Syncing && source != nil && c.isIncomplete(&source.instance) // a full sync from an incomplete replica
@@ -95,7 +95,7 @@ func (c *Core) acceptFullSync(r *replica) {
 	if r.isRejecting() {
 		doubt.rejections.NoteRepair()
 		c.logLine(event.LevelNotice, r.describe(c)+" has taken a full sync, so it is a valid copy again")
-		c.syncChanged(r.of)
+		c.rescheduleAfterSyncChange(r.of)
 	}
 	doubt.resyncAt, doubt.resyncedAt = 0, 0
 	c.setIncomplete(&r.instance, false)
@@ -136,7 +136,7 @@ func (c *Core) resyncUpgraded(m *master) {
 func (c *Core) forceFullSync(r *replica, why string) {
 	m := r.of
 	c.logLine(event.LevelNotice, "Forcing a full sync of "+r.describe(c)+", which "+why)
-	c.sendGated(&r.link.cmd, pending{is: sendResync, inst: &r.instance}, replication.Resync(m.rename, c.replicaofHost(&r.instance, m.addr), m.addr.Port)...)
+	c.sendGated(&r.link.cmd, pending{kind: sendResync, inst: &r.instance}, replication.Resync(m.commandName, c.replicaofHost(&r.instance, m.addr), m.addr.Port)...)
 }
 
 // mayForceFullSync reports whether neither a failover nor an operator is changing m's servers.
@@ -160,27 +160,27 @@ func (c *Core) needsResync(r *replica) bool {
 	inSync := in.LinkUp && in.ReplID == m.sync.record.ReplID && !in.RewritingAOF
 	wouldJoin := in.Version.CanFollow(m.process.version) && c.mayJoin(&r.instance) && !m.sync.record.HasProcess(in.RunID)
 	// Maintenance is no obstacle: r already follows the record's master, and cannot rejoin without this sync.
-	return inSync && wouldJoin && c.hasSteadyMaster(m) && !c.leavesAlone(r)
+	return inSync && wouldJoin && c.hasSteadyMaster(m) && !c.mustNotReconfigure(r)
 }
 
 // lowerRunIDs counts the responding peers that act before this Sentinel.
 func (c *Core) lowerRunIDs(m *master) (n int) {
 	for _, p := range m.peers {
-		if p.runID < c.myID && c.attentive(p) {
+		if p.runID < c.myID && c.isResponsivePeer(p) {
 			n++
 		}
 	}
 	return n
 }
 
-// resyncReply handles the reply to forceFullSync. On success it records the time, so that observeDoubts accepts only
+// resyncReply handles the reply to forceFullSync. On success it records the time, so that observeCopyIntegrity accepts only
 // later INFO as proof that the full sync has finished.
 func (c *Core) resyncReply(i *instance, v resp.Value) {
 	refused := roleChangeError(v)
 	if refused != "" {
-		c.note(i, "refused the commands for a full sync", refused)
+		c.logRoleChangeError(i, "refused the commands for a full sync", refused)
 		return
 	}
 	i.process.doubt.resyncedAt = c.now.Mono
-	c.askAfterCommand(i)
+	c.requestInfoAfterCommand(i)
 }

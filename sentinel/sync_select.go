@@ -23,16 +23,16 @@ import (
 type syncAttempt struct {
 	// required is the lowest offset found to cover every acknowledged write, if bounded is set. It is not
 	// recomputed, because clients that bypass the proxies keep raising the offsets and no replica might catch up.
-	required int64
-	bounded  bool
-	replID   string // of the master that reported required, when the master is kept
-	nextPoll time.Duration
+	required    int64
+	hasRequired bool
+	replID      string // of the master that reported required, when the master is kept
+	nextPoll    time.Duration
 
 	// disconnectedOn is the connection on which the master was sent CLIENT KILL, at disconnectedAt.
 	disconnectedOn LinkID
 	disconnectedAt time.Duration
 
-	detachedAt time.Duration // when levelReplicas began to wait; 0 = it has not
+	detachedAt time.Duration // when detachAndAwaitCatchUp began to wait; 0 = it has not
 
 	basis     syncrep.Basis     // why the chosen server may be promoted
 	selection syncrep.Selection // its process and data when it was chosen
@@ -47,7 +47,7 @@ func (m *master) usesSyncRules() bool {
 	if m.synchronous() {
 		return true
 	}
-	keepsMaster := m.failover.kind == ofDispute && m.disputed == never
+	keepsMaster := m.failover.kind == kindDispute && m.disputedSince == never
 	return m.sync.target > 0 && keepsMaster && !m.sdown
 }
 
@@ -61,8 +61,8 @@ func (c *Core) selectSynchronously(m *master) {
 	servers := c.syncServers(m, f.electedAt)
 	late := c.now.Mono >= c.selectEnd(m)
 	// A leader that was elected to keep the master must not replace it only because its own connection has failed.
-	lacksQuorum := f.kind == ofDispute && m.isUnreachableOnlyHere()
-	prefersMaster := !f.kind.isManual() && (!m.sdown || lacksQuorum) && !f.sentOne
+	lacksQuorum := f.kind == kindDispute && m.isUnreachableOnlyHere()
+	prefersMaster := !f.kind.isManual() && (!m.sdown || lacksQuorum) && !f.promotionWasSent
 	switch {
 	case f.sync.restoring:
 		c.finishRestore(m)
@@ -70,7 +70,7 @@ func (c *Core) selectSynchronously(m *master) {
 		c.keepMaster(m, servers, late)
 	case prefersMaster && (servers[0].Info == nil || !m.synchronous()):
 		// Wait: the master's INFO may yet allow keeping it, and without a record there is no member to promote.
-	case c.awaitsMembers(m, servers) && c.now.Mono < f.someEnd():
+	case c.awaitsMembers(m, servers) && c.now.Mono < f.otherReplicasWaitEnd():
 		// Wait briefly for the remaining members.
 	default:
 		c.promoteMember(m, servers, late)
@@ -85,7 +85,7 @@ func (c *Core) selectSynchronously(m *master) {
 	if why := c.syncFailoverBlocked(m).String(); why != "" && m.synchronous() {
 		c.logLine(event.LevelWarning, "Failover of '"+m.name+"' is blocked: "+why)
 	}
-	c.noGoodReplica(m)
+	c.abortWithoutReplica(m)
 }
 
 // awaitsMembers reports whether a reachable member replica has yet to reply. It may be the best candidate.
@@ -106,7 +106,7 @@ func (c *Core) pollMembers(m *master) {
 		return
 	}
 	if f.sync.nextPoll != 0 { // on the first call, the election has just requested INFO
-		m.eachInstance(c.askAnew)
+		m.eachInstance(c.requestInfoNow)
 	}
 	f.sync.nextPoll = c.now.Mono + replication.HandoverPoll(c.now.Mono-f.stateSince)
 }
@@ -119,8 +119,8 @@ func (c *Core) pollMembers(m *master) {
 func (c *Core) keepMaster(m *master, servers []syncrep.Server, late bool) {
 	s, a := &m.sync, &m.failover.sync
 	// The master's first offset after the election covers every acknowledged write.
-	if in := servers[0].Info; !a.bounded || a.replID != in.ReplID {
-		a.required, a.bounded, a.replID = in.MasterOffset, true, in.ReplID
+	if in := servers[0].Info; !a.hasRequired || a.replID != in.ReplID {
+		a.required, a.hasRequired, a.replID = in.MasterOffset, true, in.ReplID
 	}
 	next := c.proposeRecord(m, servers)
 	if s.target > 0 && c.unsupportedSyncPeer(m) != nil {
@@ -166,7 +166,7 @@ func (c *Core) disconnectProxies(m *master) bool {
 	a, cn := &m.failover.sync, &m.link.cmd
 	if a.disconnectedOn != cn.id {
 		a.disconnectedOn, a.disconnectedAt = cn.id, c.now.Mono
-		c.sendNow(cn, pending{is: sendRest, inst: &m.instance}, replication.DisconnectClients(m.rename)[0])
+		c.sendNow(cn, pending{kind: sendFollowUp, inst: &m.instance}, replication.DisconnectClients(m.commandName)[0])
 	}
 	return m.infoSentAt > a.disconnectedAt
 }
@@ -175,10 +175,10 @@ func (c *Core) disconnectProxies(m *master) bool {
 // record. Waiting for it saves another election.
 func (c *Core) awaitsAnyReplica(m *master, servers []syncrep.Server) bool {
 	for k, r := range m.replicas {
-		end := m.failover.someEnd()
+		end := m.failover.otherReplicasWaitEnd()
 		// A distant replica that never replied in time would cause one election after another.
 		if !m.sync.isMember(r.addr) && r.info.LinkUp {
-			end = m.failover.electedAt + selectAny
+			end = m.failover.electedAt + replyWait
 		}
 		if servers[k+1].Info == nil && r.connected() && !r.sdown && c.now.Mono < end {
 			return true
@@ -205,7 +205,7 @@ func (c *Core) logMemberChanges(m *master, next *syncrep.Record) {
 func (c *Core) promoteMember(m *master, servers []syncrep.Server, late bool) {
 	f := &m.failover
 	d := c.decision(m)
-	f.sync.required, f.sync.bounded, f.sync.replID = d.sync.Required, d.sync.Required >= 0, ""
+	f.sync.required, f.sync.hasRequired, f.sync.replID = d.sync.Required, d.sync.Required >= 0, ""
 	if !c.syncCanPromote(d) || d.sync.Basis == syncrep.CatchingUp || c.maintenanceForbids(m, d) {
 		return
 	}
@@ -217,7 +217,7 @@ func (c *Core) promoteMember(m *master, servers []syncrep.Server, late bool) {
 	if !c.confirmLeadOrAbort(m) {
 		return
 	}
-	if !late && c.levelReplicas(m, d, servers) {
+	if !late && c.detachAndAwaitCatchUp(m, d, servers) {
 		return
 	}
 	chosen := d.chosen()
@@ -227,7 +227,7 @@ func (c *Core) promoteMember(m *master, servers []syncrep.Server, late bool) {
 	}
 	c.logSyncChoice(m, d)
 	if chosen.replica != nil {
-		c.choose(m, chosen.replica)
+		c.selectForPromotion(m, chosen.replica)
 		return
 	}
 	f.sync.restoring, f.sync.restoredAt = true, c.now.Mono
@@ -235,16 +235,16 @@ func (c *Core) promoteMember(m *master, servers []syncrep.Server, late bool) {
 	c.sendAlone(&m.instance, replication.Addr{})
 }
 
-// levelLimit bounds the wait of levelReplicas. It covers a replica that is slow under load, and is
+// detachWaitLimit bounds the wait of detachAndAwaitCatchUp. It covers a replica that is slow under load, and is
 // short compared with the full sync that it prevents.
-const levelLimit = time.Second
+const detachWaitLimit = time.Second
 
-// levelReplicas detaches the other member replicas from the old master, and reports whether the promotion must wait
+// detachAndAwaitCatchUp detaches the other member replicas from the old master, and reports whether the promotion must wait
 // until the chosen one has caught up with them. A replica that is ahead of the new master would need a full sync, and
 // a running master keeps replicating expiries and hellos even without clients.
 //
 // Rule: SY-20.
-func (c *Core) levelReplicas(m *master, d *decision, servers []syncrep.Server) bool {
+func (c *Core) detachAndAwaitCatchUp(m *master, d *decision, servers []syncrep.Server) bool {
 	a := &m.failover.sync
 	if m.failover.kind.coordinates() {
 		return false // the master stops its stream itself
@@ -262,16 +262,16 @@ func (c *Core) levelReplicas(m *master, d *decision, servers []syncrep.Server) b
 			c.detach(d.server(k), event.LevelNotice, "it cannot get ahead of the new master")
 		}
 	}
-	return c.now.Mono < a.detachedAt+levelLimit
+	return c.now.Mono < a.detachedAt+detachWaitLimit
 }
 
 // awaitsSyncReply reports whether a reply is pending that could change the decision: the INFO of a responding master
-// or a member, or the result of askDurability.
+// or a member, or the result of queryDurability.
 func (c *Core) awaitsSyncReply(m *master, servers []syncrep.Server) bool {
 	switch {
 	case servers[0].Info == nil && c.responds(m):
 		return true
-	case m.sync.asking && c.conns[m.sync.askedOn] != nil:
+	case m.sync.isDurabilityQueryPending && c.conns[m.sync.durabilityQueryConn] != nil:
 		return true
 	}
 	return c.awaitsMembers(m, servers)
@@ -281,7 +281,7 @@ func (c *Core) awaitsSyncReply(m *master, servers []syncrep.Server) bool {
 // ordinary promotion of a replica, so that it cannot block a recovery from restarts.
 func (c *Core) syncCanPromote(d *decision) bool {
 	if d.replica() != nil && d.sync.Basis == syncrep.Complete {
-		return c.enoughGood(d.m)
+		return c.hasEnoughGoodReplicas(d.m)
 	}
 	return d.chosen() != nil
 }
@@ -304,7 +304,7 @@ func (c *Core) syncMaySucceed(m *master) bool {
 		return true
 	}
 	// Offsets read at different times can make every candidate look behind.
-	hasStaleInfo := func(r *replica) bool { return !r.sdown && r.connected() && !c.fresh(m, r) }
+	hasStaleInfo := func(r *replica) bool { return !r.sdown && r.connected() && !c.hasFreshInfo(m, r) }
 	return d.sync.Required >= 0 && slices.ContainsFunc(m.replicas, hasStaleInfo)
 }
 
@@ -313,7 +313,7 @@ func (c *Core) logSyncChoice(m *master, d *decision) {
 	f, chosen := &m.failover, d.chosen()
 	p := diagnose.SyncPromotion{
 		Master: m.name, Server: c.replicaName(chosen.addr), Members: d.syncMembers(), IsEstimate: d.sync.Estimate, HasAOF: chosen.info.AOFSize != 0,
-		SkippedElection: f.forced, IsWaitOver: !f.want.force && c.syncWaitIsOver(m),
+		SkippedElection: f.forced, IsWaitOver: !f.manualOptions.force && c.syncWaitIsOver(m),
 	}
 	switch f.sync.basis {
 	case syncrep.Forced:
@@ -367,47 +367,47 @@ func (c *Core) finishRestore(m *master) {
 	}
 	c.confirmMaster(m)
 	c.recordPromotion(m, &m.instance, a)
-	m.election.outageOver()
+	m.election.resetBackoff()
 }
 
-// askDurability queries the appendfsync settings of the record's master after it has restarted. With appendfsync
+// queryDurability queries the appendfsync settings of the record's master after it has restarted. With appendfsync
 // always, its append-only file has every acknowledged write, so it can remain the master. The server is looked up by
 // address, because it is still monitored as a replica if its promotion was never announced.
 //
 // Rule: SY-10.
-func (c *Core) askDurability(m *master) {
+func (c *Core) queryDurability(m *master) {
 	if !m.synchronous() {
 		return
 	}
 	s, member := &m.sync, m.sync.record.Members[0]
 	i := m.instanceAt(m.sync.addrOf(member))
-	if i == nil || !i.reportedOnThisConnection() || i.link.full() {
+	if i == nil || !i.reportedOnThisConnection() || i.link.isFull() {
 		return
 	}
 	hasRestarted := i.info.RunID != member.RunID
 	hasLoadedAOF := i.info.AOFSize != 0 && !i.info.Loading
-	wasQueried := s.askedRunID == i.info.RunID && s.askedOn == i.link.cmd.id
+	wasQueried := s.durabilityQueryRunID == i.info.RunID && s.durabilityQueryConn == i.link.cmd.id
 	if !hasRestarted || !hasLoadedAOF || wasQueried {
 		return
 	}
-	s.askedRunID, s.askedOn, s.asking = i.info.RunID, i.link.cmd.id, true
-	c.sendNow(&i.link.cmd, pending{is: sendDurability, inst: i}, []string{m.rename("CONFIG"), "GET", "*appendfsync*"})
+	s.durabilityQueryRunID, s.durabilityQueryConn, s.isDurabilityQueryPending = i.info.RunID, i.link.cmd.id, true
+	c.sendNow(&i.link.cmd, pending{kind: sendDurability, inst: i}, []string{m.commandName("CONFIG"), "GET", "*appendfsync*"})
 }
 
 // durabilityReply records the queried process as durable if it syncs every write to disk, even during a rewrite.
 func (c *Core) durabilityReply(i *instance, v resp.Value) {
 	m := i.of
-	if i.link.cmd.id != m.sync.askedOn {
+	if i.link.cmd.id != m.sync.durabilityQueryConn {
 		return // a later query has replaced this one
 	}
-	m.sync.asking = false
+	m.sync.isDurabilityQueryPending = false
 	c.touch(&m.node)
 	settings := map[string]string{}
 	for fields := v.Unfold().Elems; len(fields) >= 2; fields = fields[2:] {
 		settings[fields[0].Str] = fields[1].Str
 	}
 	if settings["appendfsync"] == "always" && settings["no-appendfsync-on-rewrite"] != "yes" {
-		m.sync.durableRunID = m.sync.askedRunID
+		m.sync.durableRunID = m.sync.durabilityQueryRunID
 	}
 }
 

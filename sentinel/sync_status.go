@@ -63,7 +63,9 @@ func (c *Core) syncStatus(m *master) status.SyncStatus {
 // means that the only problem is the loss of a spare member.
 func (c *Core) syncRisk(m *master, members diagnose.SyncMembers, listed []status.SyncMember) (risk string, isOnlySpare bool) {
 	risks := diagnose.SyncRisks{Members: members, MasterInfo: &m.info, Unfit: c.unfitServer(m, func(i *instance) bool { return m.sync.isMember(i.addr) })}
-	isNeverPromoted := func(r *replica) bool { return members.Record.HasProcess(r.runID) && c.candidacy(r) == notPreferred }
+	isNeverPromoted := func(r *replica) bool {
+		return members.Record.HasProcess(r.runID) && c.candidateSetting(r) == candidateNever
+	}
 	if k := slices.IndexFunc(m.replicas, isNeverPromoted); k >= 0 {
 		risks.NeverPromoted = m.replicas[k].name
 	}
@@ -80,24 +82,24 @@ func (c *Core) enforcingSentinels(m *master) (n int) {
 		n++
 	}
 	for _, p := range m.peers {
-		if p.counts() && p.sync.reply.Enforcing {
+		if p.countsAsVoter() && p.sync.reply.Enforcing {
 			n++
 		}
 	}
 	return n
 }
 
-// syncWithheld returns the reason why the mode keeps this Sentinel from granting leases. In each case, a write that a
+// leaseWithholdReason returns the reason why the mode keeps this Sentinel from granting leases. In each case, a write that a
 // proxy acknowledged could be lost. It runs for every lease request, so it builds no text.
 //
 // Rule: SY-1, SY-7.
-func (c *Core) syncWithheld(m *master) syncrep.Withheld {
+func (c *Core) leaseWithholdReason(m *master) syncrep.Withheld {
 	switch {
 	case !m.wantsSync():
 		return syncrep.NotWithheld
 	case c.unsupportedSyncPeer(m) != nil:
 		return syncrep.WithheldUnsupportedPeer
-	case m.isNode():
+	case m.isClusterNode():
 		return syncrep.WithheldClusterNode
 	case m.wantedSyncReplicas() > m.sync.record.Replicas:
 		return syncrep.WithheldTooFewReplicas
@@ -113,9 +115,9 @@ func (c *Core) syncWithheld(m *master) syncrep.Withheld {
 
 func (m *master) wantedSyncReplicas() int { return max(m.sync.target, m.options.SyncReplicas) }
 
-// withheldLeases adds to syncWithheld the facts that describe its reason.
+// withheldLeases adds to leaseWithholdReason the facts that describe its reason.
 func (c *Core) withheldLeases(m *master) diagnose.WithheldLeases {
-	w := diagnose.WithheldLeases{Reason: c.syncWithheld(m), Wanted: m.wantedSyncReplicas()}
+	w := diagnose.WithheldLeases{Reason: c.leaseWithholdReason(m), Wanted: m.wantedSyncReplicas()}
 	switch w.Reason {
 	case syncrep.WithheldUnsupportedPeer:
 		w.Peer = c.describeUnsupportedPeer(m)
@@ -138,8 +140,8 @@ func (c *Core) withheldLeases(m *master) diagnose.WithheldLeases {
 // syncBlockage returns the reason why a group in synchronous mode accepts no writes.
 func (c *Core) syncBlockage(m *master, servers []syncrep.Server) syncrep.Blockage {
 	return m.sync.record.Blockage(syncrep.GroupState{
-		CanElect: c.usable(m) >= quorum.Need(m.voters(), m.options.Quorum), IsPartitioned: c.isPartitionedFromMaster(m), IsMasterDown: m.sdown,
-		Withheld: c.syncWithheld(m), HasAttempt: m.failover.state != stateNone, MasterInfo: &m.info, IsInfoCurrent: servers[0].Info != nil,
+		CanElect: c.usableSentinels(m) >= quorum.Need(m.voters(), m.options.Quorum), IsPartitioned: c.isPartitionedFromMaster(m), IsMasterDown: m.sdown,
+		Withheld: c.leaseWithholdReason(m), HasAttempt: m.failover.state != stateNone, MasterInfo: &m.info, IsInfoCurrent: servers[0].Info != nil,
 	})
 }
 
@@ -177,7 +179,7 @@ func (c *Core) syncFailoverBlocked(m *master) diagnose.SyncWait {
 		f.Servers = append(f.Servers, server)
 	})
 	if awaited := d.server(d.sync.Awaited); awaited != nil && awaited.replica != nil {
-		f.AwaitedName, f.AwaitedRejection = awaited.name, d.of(awaited.replica).Rejection
+		f.AwaitedName, f.AwaitedRejection = awaited.name, d.reportOf(awaited.replica).Rejection
 	}
 	if forced := c.manualDecision(m, &failoverRequest{force: true}).chosen(); forced != nil {
 		f.Forced = c.replicaName(forced.addr)
@@ -254,7 +256,7 @@ func (c *Core) showSync(id ReqID, m *master) {
 
 // logOldProxy reports a proxy that gets no lease because it would not wait for replicas.
 func (c *Core) logOldProxy(m *master) {
-	c.complain(m.link, problems.OldProxy, m.name, "is in synchronous mode, so a proxy of an older version gets no write lease. Upgrade the proxy")
+	c.reportProblem(m.link, problems.OldProxy, m.name, "is in synchronous mode, so a proxy of an older version gets no write lease. Upgrade the proxy")
 }
 
 // isPartitionedFromMaster reports whether a peer still reaches a master that does not respond to this Sentinel. Only a
@@ -266,7 +268,7 @@ func (c *Core) isPartitionedFromMaster(m *master) bool {
 		return false
 	}
 	return slices.ContainsFunc(m.peers, func(p *peer) bool {
-		isCurrent := p.answered && !p.sdown && p.answeredAt > m.sdownSince+detectionSpread
+		isCurrent := p.repliedInOutage && !p.sdown && p.opinionAt > m.sdownSince+detectionSpread
 		return isCurrent && !p.opinionDown
 	})
 }

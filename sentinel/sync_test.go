@@ -48,8 +48,8 @@ func TestDurabilityOfUnannouncedMasterIsQueried(t *testing.T) {
 		{Addr: promoted.addr, RunID: "promoted"},
 		{Addr: m.addr, RunID: "former"},
 	}}
-	c.askDurability(m)
-	require.Equal(t, "restarted", m.sync.askedRunID)
+	c.queryDurability(m)
+	require.Equal(t, "restarted", m.sync.durabilityQueryRunID)
 }
 
 // The delay before reconnecting to the master depends on the mode.
@@ -98,11 +98,11 @@ func TestFirstInfoOfANewMasterIsNoOutage(t *testing.T) {
 	c.now.Mono += time.Millisecond
 	c.adoptRecord(m, syncrep.Record{Epoch: 2, Replicas: 1, ReplID: "id", Members: []syncrep.Member{{Addr: m.addr, RunID: "master"}, {Addr: m.replicas[0].addr, RunID: "replica"}}})
 	require.Equal(t, status.SyncActivating, c.syncStatus(m).State)
-	require.Empty(t, c.service(m, false).Refusal)
+	require.Empty(t, c.serviceFacts(m, false).Refusal)
 
 	c.now.Mono += syncSettleTime
 	require.Equal(t, status.SyncBlocked, c.syncStatus(m).State)
-	require.Contains(t, c.service(m, false).Refusal, "synchronous mode is blocked")
+	require.Contains(t, c.serviceFacts(m, false).Refusal, "synchronous mode is blocked")
 
 	m.link.cmd.state = connClosed
 	require.Equal(t, status.SyncBlocked, c.syncStatus(m).State, "losing the master too does not end the blockage")

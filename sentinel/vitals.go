@@ -10,9 +10,9 @@ func (c *Core) Vitals() status.Vitals {
 		RunID: c.myID, Epoch: uint64(c.epoch), Masters: len(c.masters), Tilt: c.tilt, SaveError: c.diskProblem(), DiskSick: c.disk.Blocking,
 		ScriptsRunning: c.scripts.Running(), ScriptsQueued: len(c.scripts.Jobs()), Simulated: int(c.simulate), Resolve: c.resolveHostnames, Counts: c.counts,
 	}
-	v.Problems = c.problems(c.processFindings())
+	v.Problems = c.publicProblems(c.processFindings())
 	if len(c.masters) > 0 {
-		v.Group, v.Announced = c.advised(c.masters[0]), c.ownName(c.masters[0])
+		v.Group, v.Announced = c.adviceGroup(c.masters[0]), c.ownName(c.masters[0])
 	}
 	v.Tilts = uint64(c.tilts)
 	if c.tilt {

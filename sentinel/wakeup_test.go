@@ -25,20 +25,20 @@ func TestReplyOnAFullLinkWakesTheElection(t *testing.T) {
 	i := &m.replicas[0].instance
 	markResponding(c, i)
 	var last *Send
-	for !i.link.full() {
-		last = c.enlist(&i.link.cmd, pending{is: sendHello}, nil)
+	for !i.link.isFull() {
+		last = c.addPending(&i.link.cmd, pending{kind: sendHello}, nil)
 	}
 	require.False(t, m.node.entry().queued)
-	c.answer(&Answer{Tag: last.Tag, Value: resp.Int(1)})
+	c.handleAnswer(&Answer{Tag: last.Tag, Value: resp.Int(1)})
 	require.True(t, m.node.entry().queued)
 }
 
 // Rule: G-31.
 func TestWrittenVoteWakesTheMaster(t *testing.T) {
 	c, m := settledMaster(t)
-	c.waiting = append(c.waiting, waiting{seq: c.seq, m: m})
+	c.waiting = append(c.waiting, writeWaiter{seq: c.seq, m: m})
 	require.False(t, m.instance.entry().queued)
-	c.persisted(Persisted{Seq: c.seq})
+	c.handlePersisted(Persisted{Seq: c.seq})
 	require.True(t, m.instance.entry().queued)
 }
 
@@ -63,11 +63,11 @@ func TestEndOfFastPollingDoesNotAdvanceTheDeadline(t *testing.T) {
 	markResponding(c, &m.instance)
 	m.infoPoll.isAwaited = false
 	m.infoPoll.isRequested = false
-	m.infoAsked = c.now.Mono
-	m.infoEarly = c.params.InfoPeriod - fastInfo/2
+	m.infoQueriedAt = c.now.Mono
+	m.infoEarly = c.params.InfoPeriod - fastInfoPeriod/2
 	usual := c.infoDue(&m.instance)
-	m.ballot.Answer(c.now.Mono, quorum.Ask{Epoch: 7, Candidate: quorum.RunID(peerID(0)), Known: true}, c.standing(m))
-	require.True(t, c.mayBeHandingOver(m))
+	m.ballot.Answer(c.now.Mono, quorum.Ask{Epoch: 7, Candidate: quorum.RunID(peerID(0)), Known: true}, c.voteStanding(m))
+	require.True(t, c.peerMayRunSwitchover(m))
 	require.LessOrEqual(t, c.infoDue(&m.instance), usual)
 }
 
@@ -77,10 +77,10 @@ func TestClaimOnAReplicaChangesOnlyWhenItIsJudged(t *testing.T) {
 	r.info.ReplID = peerID(2)
 	r.identity.claims.Add(peerID(0), c.now.Mono)
 	r.identity.claims.Add(peerID(1), c.now.Mono)
-	c.judgeClaims(r)
+	c.updateReadOnlyPeriod(r)
 	require.True(t, r.entry().queued)
 	m.info.ReplID = r.info.ReplID
-	require.True(t, c.leavesAlone(r))
-	c.judgeClaims(r)
-	require.False(t, c.leavesAlone(r))
+	require.True(t, c.mustNotReconfigure(r))
+	c.updateReadOnlyPeriod(r)
+	require.False(t, c.mustNotReconfigure(r))
 }

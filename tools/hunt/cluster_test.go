@@ -24,7 +24,7 @@ var clusterDefects = []defect{
 		{"sentinel/failover.go", "if m.shard != nil && !m.ownsShard(r) {", "if m.shard != nil {"},
 	}},
 	{name: "epochs are not raised after a rescue", transcript: "cluster-unheard-epoch.txt", shows: `0-5460 10.0.0.1:6381 .* [1-9]\d+ lost`, edits: []edit{
-		{"sentinel/cluster_order.go", "	if !bumps.waits() || ", "	if bumps.waits() || !bumps.waits() || "},
+		{"sentinel/cluster_order.go", "	if !bumps.isPending() || ", "	if bumps.isPending() || !bumps.isPending() || "},
 	}},
 	{name: "a node that knows of no higher node is made to rise alone", transcript: "cluster-equal-epoch.txt", shows: `-failover-abort-`, edits: []edit{
 		{"sentinel/cluster_order.go", "if rc.member(r.addr).state.CurrentEpoch <= epoch {", "if false {"},
@@ -33,13 +33,13 @@ var clusterDefects = []defect{
 		{"internal/rules/cluster/decide.go", `if s.Taken != "" {`, "if false {"},
 	}},
 	{name: "always the same node is to rise before the owner", transcript: "cluster-turns-to-rise.txt", shows: `-failover-abort-not-elected master`, edits: []edit{
-		{"sentinel/cluster_order.go", "rc.memberToChange(at.addr).raisedAt = c.now.Mono", ""},
+		{"sentinel/cluster_order.go", "rc.writableMember(at.addr).bumpedAt = c.now.Mono", ""},
 	}},
 	{name: "a node is made to rise before it has heard of the take-over", test: "TestEpochIsRaisedOnlyAfterTakeoverIsKnown", edits: []edit{
 		{"sentinel/cluster_order.go", "bumps.epoch = max(bumps.epoch, n.Epoch)", ""},
 	}},
 	{name: "an owner that was not known makes a new shard", test: "TestOwnerThatWasNotKnown", edits: []edit{
-		{"sentinel/cluster_shard.go", "return rc.continues(s, m) },", "return false },"},
+		{"sentinel/cluster_shard.go", "return rc.continuesShard(s, m) },", "return false },"},
 	}},
 	{name: "an order is delivered when the cut ends", transcript: "cluster-late-order.txt", shows: `0-16383 10.0.0.2:6381`, edits: []edit{
 		{"sentinel/link_conn.go", "Abortive: ofShard", "Abortive: ofShard && false"},
@@ -68,12 +68,12 @@ var clusterDefects = []defect{
 		{"sentinel/copy_table.go", "case m.shard != nil && r.role == replication.Master && !m.ownsShard(r):", "case false:"},
 	}},
 	{name: "each Sentinel moves masters to where they belong", transcript: "cluster-roles.txt", shows: `s3 \+\S+ Moving the master of`, edits: []edit{
-		{"sentinel/cluster_repair.go", "act := c.tends(rc)", "act := len(rc.shards) > 0"},
+		{"sentinel/cluster_repair.go", "act := c.isUpkeepLeader(rc)", "act := len(rc.shards) > 0"},
 	}},
 	{name: "a shard is watched twice when a node that was of none takes it over", rule: "I-6|I-10|I-13", first: inClusters, edits: []edit{
 		{"sentinel/cluster_shard.go", "return !rc.view.Owns(m.shard.owner) && owner.Addr.Same(m.addr) },", `return m.shard.owner == "" && owner.Addr.Same(m.addr) },`},
 		{"sentinel/cluster_shard.go", "return !rc.view.Owns(m.shard.owner) && m.findReplica(owner.Addr) != nil", `return m.shard.owner == "" && m.findReplica(owner.Addr) != nil`},
-		{"sentinel/cluster_shard.go", "return rc.continues(s, m) },", "return false },"},
+		{"sentinel/cluster_shard.go", "return rc.continuesShard(s, m) },", "return false },"},
 	}},
 	{name: "rescue ignores open slots", rule: "I-58", first: withHazards, edits: []edit{
 		{"sentinel/cluster_hold.go", "cmp.Or(migrating[m.shard.owner], unseen,", "cmp.Or("},

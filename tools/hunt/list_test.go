@@ -45,10 +45,10 @@ var defects = []defect{
 		{"sentinel/elect.go", "return m.failover.voteSeq <= c.durableSeq", "return true"},
 	}},
 	{name: "hello early", rule: "I-4|I-10", edits: []edit{
-		{"sentinel/peer_hello.go", "c.sendGated(cn, pending{is: sendHello", "c.sendNow(cn, pending{is: sendHello"},
+		{"sentinel/peer_hello.go", "c.sendGated(cn, pending{kind: sendHello", "c.sendNow(cn, pending{kind: sendHello"},
 	}},
 	{name: "force without asking", rule: "I-5", edits: []edit{
-		{"sentinel/failover_manual.go", "case !awaitsReply || c.now.Mono >= c.forceTime(m):", "case true || awaitsReply:"},
+		{"sentinel/failover_manual.go", "case !awaitsReply || c.now.Mono >= c.manualVoteDeadline(m):", "case true || awaitsReply:"},
 	}},
 	{name: "no odown", rule: "I-6", edits: []edit{
 		{"sentinel/detect_odown.go", "odown := quorum.Agreed(m.sdown, agree, m.options.Quorum)", "odown := m.sdown"},
@@ -70,42 +70,42 @@ var defects = []defect{
 		{"sentinel/command.go", "nil, in.MayVote)", "nil, false)"},
 	}},
 	{name: "an instance that refuses the transaction is left as it is", rule: "I-11", first: 11, edits: []edit{
-		{"sentinel/failover_order.go", "case to.Same(m.current()) && !i.addr.Same(to) && i.link.cmd.state != connClosed:", "case false:"},
+		{"sentinel/failover_order.go", "case to.Same(m.announcedAddr()) && !i.addr.Same(to) && i.link.cmd.state != connClosed:", "case false:"},
 	}},
 	{name: "the switch waits for who cannot link", transcript: "straggler.txt", shows: `no \+switch-master within|s1 \+5\d\.\d+s \+switch-master`, edits: []edit{
 		{"sentinel/failover_repoint.go", "min(reconfWait, m.failoverTimeout)", "m.failoverTimeout"},
 	}},
 	{name: "what a switch has left is forgotten", transcript: "straggler.txt", shows: `(?s)10.0.0.4:6379 slave of 10.0.0.1:6379 \(down\)`, edits: []edit{
-		{"sentinel/failover_repoint.go", "r.left, r.reconf, r.sentAt = true, was.reconf, was.sentAt", "r.left = false"},
-		{"sentinel/info_stray.go", "if c.now.Mono < c.fixTime(m, r) {", "if true {"},
+		{"sentinel/failover_repoint.go", "r.awaitsRepoint, r.reconf, r.sentAt = true, was.reconf, was.sentAt", "r.awaitsRepoint = false"},
+		{"sentinel/info_stray.go", "if c.now.Mono < c.repointTime(m, r) {", "if true {"},
 	}},
 	{name: "a node of a cluster is ordered about", transcript: "cluster-node.txt", shows: `BROKEN .* E-83: .*`, edits: []edit{
-		{"sentinel/failover.go", "	case r.isNode():\n	case f.kind", "	case false:\n	case f.kind"},
-		{"sentinel/failover_order.go", "invariant.That(!i.isNode(),", "invariant.That(true,"},
+		{"sentinel/failover.go", "	case r.isClusterNode():\n	case f.kind", "	case false:\n	case f.kind"},
+		{"sentinel/failover_order.go", "invariant.That(!i.isClusterNode(),", "invariant.That(true,"},
 	}},
 	{name: "one node among its replicas makes a master a cluster's", transcript: "stray-node.txt", shows: `switch-master m1 10.0.0.1 6379 10.0.0.3 6379`, edits: []edit{
-		{"sentinel/failover_cluster.go", "if m.infoAt != never {", "if m.isNode() {"},
-		{"sentinel/failover_cluster.go", "if r.infoAt != never && !r.isNode() {", "if false {"},
+		{"sentinel/failover_cluster.go", "if m.infoAt != never {", "if m.isClusterNode() {"},
+		{"sentinel/failover_cluster.go", "if r.infoAt != never && !r.isClusterNode() {", "if false {"},
 	}},
 	{name: "a node of another cluster is a candidate", test: "TestReject", edits: []edit{
 		{"replication/rank.go", "case c.Node:", "case false:"},
 	}},
 	{name: "an INFO that was refused is asked for a period later", transcript: "busy-old-master.txt", shows: `\+27\.\d+s \+convert-to-slave`, edits: []edit{
-		{"sentinel/detect_sdown.go", "\t\tc.askAnew(i)\n\t\tc.event(", "\t\tc.event("},
-		{"sentinel/link_ping.go", "if pong && l.unwell {", "if false {"},
+		{"sentinel/detect_sdown.go", "\t\tc.requestInfoNow(i)\n\t\tc.event(", "\t\tc.event("},
+		{"sentinel/link_ping.go", "if pong && l.lacksPong {", "if false {"},
 		{"sentinel/info.go", "lacksInfo := i.infoError || i.infoAt == never", "lacksInfo := false"},
-		{"sentinel/failover.go", "if m.link.cmd.state == connClosed || m.isNode() || ", "if m.sdown || m.isNode() || "},
+		{"sentinel/failover.go", "if m.link.cmd.state == connClosed || m.isClusterNode() || ", "if m.sdown || m.isClusterNode() || "},
 	}},
 	{name: "a promotion is judged by the reply", transcript: "no-multi.txt", shows: `aborted: it replied ERR EXEC`, edits: []edit{
 		{"sentinel/failover_order.go", "	if p.order.alone {\n", `	if refused := roleChangeError(v); refused != "" && p.order.promotes() {
-		c.tryNext(i.of, "it replied "+refused)
+		c.abandonPromotion(i.of, "it replied "+refused)
 		return
 	}
 	if p.order.alone {
 `},
 	}},
 	{name: "no lease", ci: true, transcript: "leader-cut-off.txt", shows: ` [1-9] begun after a later leader`, edits: []edit{
-		{"sentinel/failover.go", "if c.freshVotes(m) >= m.need() {", "if true {"},
+		{"sentinel/failover.go", "if c.freshVotes(m) >= m.votesNeeded() {", "if true {"},
 	}},
 	{name: "bind shorter than lease", transcript: "leader-cut-briefly.txt", shows: ` [1-9] begun after a later leader`, edits: []edit{
 		{"quorum/timing.go", "return min(leaseBase, t.Election()/4) + 2*r", "return 2 * r"},
@@ -114,14 +114,14 @@ var defects = []defect{
 		{"sentinel/failover_select.go", "rolesMatter := c.mayHaveBeenPromoted(m) || ", "rolesMatter := "},
 	}},
 	{name: "announce a tried replica", transcript: "chosen-hangs.txt", shows: `BROKEN .* I-(7|9): .*`, edits: []edit{
-		{"sentinel/failover_wait.go", "r.tried = m.failover.sentOne", `r.tried = m.failover.sentOne
+		{"sentinel/failover_wait.go", "r.tried = m.failover.promotionWasSent", `r.tried = m.failover.promotionWasSent
 	c.event(event.PromotedSlave, &r.instance, "")`},
 	}},
 	{name: "silence is loss", transcript: "slow-disk.txt", shows: `s1 \S+ -failover-abort-not-elected`, edits: []edit{
 		{"quorum/tally.go", "if !contended {", "if false {"},
 	}},
 	{name: "no renew", transcript: "leader-slow-disk.txt", shows: otherStands, edits: []edit{
-		{"sentinel/detect_odown.go", "next := p.askedAt + m.timing(c).Renew()", "next := p.askedAt + time.Hour"},
+		{"sentinel/detect_odown.go", "next := p.queriedAt + m.timing(c).Renew()", "next := p.queriedAt + time.Hour"},
 	}},
 	{name: "a promotion that is kept secret is not defended", transcript: "leader-slow-disk.txt", shows: otherStands, edits: []edit{
 		{"sentinel/detect_odown.go", "case c.promotionUnpublished(m) && !c.disk.Stalled:\n\t\treturn max", "case false:\n\t\treturn max"},
@@ -130,8 +130,8 @@ var defects = []defect{
 		{"sentinel/elect_schedule.go", "if p.link.voteReplyGate > c.durableSeq {", "if false {"},
 	}},
 	{name: "epoch test of E-21", transcript: "mass-twelve.txt", shows: `s\d \S+ -failover-abort-not-elected`, edits: []edit{
-		{"sentinel/elect_vote.go", "m.ballot.Answer(c.now.Mono, request, c.standing(m))", `m.ballot.Answer(c.now.Mono, request, func() quorum.Standing {
-		s := c.standing(m)
+		{"sentinel/elect_vote.go", "m.ballot.Answer(c.now.Mono, request, c.voteStanding(m))", `m.ballot.Answer(c.now.Mono, request, func() quorum.Standing {
+		s := c.voteStanding(m)
 		if epoch < c.epoch {
 			s.Config = max(s.Config, epoch)
 		}
@@ -149,8 +149,8 @@ var defects = []defect{
 	}},
 	{name: "force while others are silent", transcript: "manual-refused.txt", shows: `forced in epoch 1 with 1 of 3 votes`, edits: []edit{
 		{"sentinel/failover_manual.go", "case !awaitsReply ||", "case !awaitsReply || outcome == quorum.Lost ||"},
-		{"sentinel/failover_manual.go", "countManual(m *master) {", "countManual(m *master, outcome quorum.Outcome) {"},
-		{"sentinel/elect.go", "c.countManual(m)", "c.countManual(m, outcome)"},
+		{"sentinel/failover_manual.go", "decideManualElection(m *master) {", "decideManualElection(m *master, outcome quorum.Outcome) {"},
+		{"sentinel/elect.go", "c.decideManualElection(m)", "c.decideManualElection(m, outcome)"},
 	}},
 
 	{name: "no bind while a vote is written", transcript: "voters-slow-disk.txt", shows: `s\d \S+ -failover-abort-not-elected`, edits: []edit{
@@ -175,7 +175,7 @@ var defects = []defect{
 		{"sentinel/elect.go", " && (!over || !f.kind.hasTimeLimit()) {", " {"},
 	}},
 	{name: "an opinion asked for in the moment of a switch", test: "TestAnOpinionIsOfTheAddressAskedAbout", edits: []edit{
-		{"sentinel/detect_odown.go", "sent.turn != m.switched.count", "sent.at < m.switched.at"},
+		{"sentinel/detect_odown.go", "sent.switchCount != m.switched.count", "sent.sentAt < m.switched.at"},
 	}},
 	{name: "nothing is learnt of the data set in an outage", test: "TestTheDataSetIsLearntInTheOutage", in: "sentinel", edits: []edit{
 		{"internal/rules/bestcopy/table.go", "ids = g.followerIDs()", "ids = nil"},
@@ -185,7 +185,7 @@ var defects = []defect{
 		{"sentinel/failover_order.go", "invariant.That(m.ballot.Epoch == f.epoch", "invariant.That(f.forced || m.ballot.Epoch == f.epoch"},
 	}},
 	{name: "a vote without a name holds nothing back", transcript: "voter-restarts-isolated.txt", shows: `< s2: SLAVEOF 10.0.0.1 6379`, edits: []edit{
-		{"sentinel/info_stray.go", "if m.ballot.Unfinished(m.configEpoch) || !c.confirmed(m)", `if m.ballot.Unfinished(m.configEpoch) && m.ballot.Vote != "" || !c.confirmed(m)`},
+		{"sentinel/info_stray.go", "if m.ballot.Unfinished(m.configEpoch) || !c.isConfirmedByMajority(m)", `if m.ballot.Unfinished(m.configEpoch) && m.ballot.Vote != "" || !c.isConfirmedByMajority(m)`},
 	}},
 	{name: "forced for having waited in TILT", transcript: "manual-in-tilt.txt", shows: `BROKEN .* I-5: .*`, edits: []edit{
 		{"sentinel/failover_state.go", "f.startedAt = c.now.Mono", ""},
@@ -197,10 +197,10 @@ var defects = []defect{
 		{"sentinel/failover_request.go", "case c.now.Mono < c.votingSuspended.Until:", "case false:"},
 	}},
 	{name: "the wait ends without asking", rule: "E-18", fresh: true, edits: []edit{
-		{"sentinel/peer_discovery.go", "HasList: p.toldList()", "HasList: true"},
+		{"sentinel/peer_discovery.go", "HasList: p.hasDiscoveryList()", "HasList: true"},
 	}},
 	{name: "a peer that has not answered counts", rule: "E-18", fresh: true, edits: []edit{
-		{"sentinel/peer_discovery.go", "HasList: p.toldList()", "HasList: p.connected()"},
+		{"sentinel/peer_discovery.go", "HasList: p.hasDiscoveryList()", "HasList: p.connected()"},
 	}},
 	{name: "who is named and unknown does not matter", rule: "E-18", fresh: true, edits: []edit{
 		{"sentinel/internal/census/census.go", "if !listed.IsDown && !ids[listed.RunID] {", "if false {"},
@@ -209,19 +209,19 @@ var defects = []defect{
 		{"sentinel/internal/census/census.go", "case known == 1:", "case known == 0:"},
 	}},
 	{name: "a master that has recovered is failed over", transcript: "hang-short.txt", shows: `BROKEN .* E-34: .*`, edits: []edit{
-		{"sentinel/failover.go", "if c.recovered(m) {", "if false {"},
+		{"sentinel/failover.go", "if c.mustAbortForRecovery(m) {", "if false {"},
 	}},
 	{name: "no Sentinel waits for a candidate that has failed", transcript: "no-replica.txt", shows: `(?m)^([4-9]|\d\d+) elected`, edits: []edit{
 		{"quorum/schedule.go", "HoldNoReplica, c.VoteOpen,", "HoldNoReplica, false,"},
 	}},
 	{name: "show early", rule: "I-10", edits: []edit{
-		{"sentinel/emit.go", "c.emit(c.shown(m))", "c.emitNow(c.shown(m))"},
+		{"sentinel/emit.go", "c.emit(c.viewEffect(m))", "c.emitNow(c.viewEffect(m))"},
 	}},
 	{name: "its own configuration is shown early", rule: "I-10", edits: []edit{
-		{"sentinel/failover.go", "\tc.publishView(m)\n", "\tc.publishHeardView(m)\n"},
+		{"sentinel/failover.go", "\tc.publishView(m)\n", "\tc.publishPeerView(m)\n"},
 	}},
 	{name: "its own switch is told early", rule: "I-10", edits: []edit{
-		{"sentinel/failover_repoint.go", "c.recordAndSaySwitch(m, c.text(m.addr), c.text(to))", "c.saySwitchHeard(m, c.text(to))"},
+		{"sentinel/failover_repoint.go", "c.recordAndPublishSwitch(m, c.announcedEndpoint(m.addr), c.announcedEndpoint(to))", "c.publishPeerSwitch(m, c.announcedEndpoint(to))"},
 	}},
 	{name: "voters are kept though the disk is sick", rule: "I-14", edits: []edit{
 		{"sentinel/detect_odown.go", "if m.failover.wantsVotes() && !c.disk.Stalled {", "if m.failover.wantsVotes() {"},
@@ -231,10 +231,10 @@ var defects = []defect{
 		{"sentinel/durable_stall.go", "Silent: !c.disk.Failing", "Silent: false"},
 	}},
 	{name: "a hello's word is taken for who answers", rule: "I-13", edits: []edit{
-		{"sentinel/peer_identity.go", "		return proofGiven\n	}\n	return proofRefuted", "		return proofGiven\n	}\n	return proofGiven"},
+		{"sentinel/peer_identity.go", "		return proofConfirmed\n	}\n	return proofRefuted", "		return proofConfirmed\n	}\n	return proofConfirmed"},
 	}},
 	{name: "a peer with a refuted identity stops counting as a voter", transcript: "hello-forged.txt", shows: `BROKEN .* I-13: .*`, edits: []edit{
-		{"sentinel/peer_identity.go", "return p.link.proof != proofRefuted || p.vouched", "return p.link.proof != proofRefuted"},
+		{"sentinel/peer_identity.go", "return p.link.proof != proofRefuted || p.isEstablished", "return p.link.proof != proofRefuted"},
 	}},
 	{name: "any replica that was moved counts as left behind", transcript: "fix-slave-config.txt", shows: `s1 \+3\d\.\d+s \+fix-slave-config`, edits: []edit{
 		{"sentinel/failover_stray.go", "if r.joinedAt != never && !r.restartedWithOtherSource() {\n\t\treturn false", "if r.joinedAt != never && !r.restartedWithOtherSource() {\n\t\treturn true"},
@@ -255,19 +255,19 @@ var defects = []defect{
 		{"internal/rules/bestcopy/seed.go", "case t.Seed == nil, source == nil:", "case true:"},
 	}},
 	{name: "time asleep is not counted", rule: "I-16", first: 801045, edits: []edit{
-		{"sentinel/core.go", "\t\tc.slept(in.For)\n", ""},
+		{"sentinel/core.go", "\t\tc.handleSuspension(in.For)\n", ""},
 		{"sentinel/core.go", "case Slept:", "case Slept: _ = in"},
-		{"sentinel/detect_sleep.go", "\t\tc.age(jump.Abs())\n", ""},
+		{"sentinel/detect_sleep.go", "\t\tc.ageObservations(jump.Abs())\n", ""},
 	}},
 	{name: "what was asked before a sleep is as old as its answer", test: "TestWhatWasAskedBeforeASleepIsOlder", edits: []edit{
-		{"sentinel/link_pending.go", "if q.list[k].is != sendPing {", "if false {"},
+		{"sentinel/link_pending.go", "if q.list[k].kind != sendPing {", "if false {"},
 	}},
 	{name: "a refused SLAVEOF is repeated after a vote", test: "TestNoSlaveOfAloneAfterAVote", edits: []edit{
-		{"sentinel/failover_order.go", "i.replica != nil && c.choosable(m, i.replica):", "false:"},
+		{"sentinel/failover_order.go", "i.replica != nil && c.mayBePromotedByPeer(m, i.replica):", "false:"},
 	}},
 	{name: "no replica is repointed", rule: "I-11", edits: []edit{
 		{"sentinel/failover_repoint.go", "c.sendFollow(m, r, event.SlaveReconfSent)", ""},
-		{"sentinel/info_stray.go", "if c.now.Mono < c.fixTime(m, r) {", "if true {"},
+		{"sentinel/info_stray.go", "if c.now.Mono < c.repointTime(m, r) {", "if true {"},
 	}},
 	{name: "a master that has handed over is kept", rule: "I-24", first: 3, edits: []edit{
 		{"internal/rules/bestcopy/adopt.go", "case !t.AdoptHandover,", "case true,"},
@@ -279,22 +279,22 @@ var defects = []defect{
 		{"replication/rank.go", "case l.MaxLag > 0 &&", "case false &&"},
 	}},
 	{name: "promise is enough", transcript: "coordinated.txt", shows: `-role-change slave 10\.0\.0\.1:6379 .* is master`, edits: []edit{
-		{"sentinel/failover_coordinated.go", "f.handing.accepted = true", "f.handing.accepted = true\n\t\tc.sendOrder(&f.promoted.instance, replication.Addr{})"},
+		{"sentinel/failover_coordinated.go", "f.switchoverProgress.isAccepted = true", "f.switchoverProgress.isAccepted = true\n\t\tc.sendOrder(&f.promoted.instance, replication.Addr{})"},
 	}},
 	{name: "no ABORT", transcript: "coordinated-target-hangs.txt", shows: `failover-in-progress offset`, edits: []edit{
 		{"sentinel/failover_coordinated.go", "	if abort {", "	if false {"},
 	}},
 	{name: "no end of a FAILOVER that hangs", transcript: "coordinated-both-die.txt", shows: `longest answer took 2\d`, edits: []edit{
-		{"sentinel/failover_handover.go", "return m.handingSince + stuckInProgress", "return never"},
+		{"sentinel/failover_handover.go", "return m.serverFailoverSince + stuckInProgress", "return never"},
 	}},
 	{name: "hellos wait at a master that hands over", transcript: "coordinated-both-die.txt", shows: `\+17\.\d+s < s1: SUBSCRIBE`, edits: []edit{
-		{"sentinel/peer_hello.go", "if i.kind != kindPeer && c.parksHellos(i) {", "if false {"},
+		{"sentinel/peer_hello.go", "if i.kind != kindPeer && c.mayBlockHellos(i) {", "if false {"},
 	}},
 	{name: "probe by an ABORT", transcript: "coordinated.txt", shows: `FAILOVER ABORT`, edits: []edit{
 		{"sentinel/failover_prepare.go", `"TIMEOUT", "0"`, `"ABORT"`},
 	}},
 	{name: "no order lies in wait", transcript: "hang.txt", shows: `slave 10.0.0.1:6379 .* new reported role is master`, edits: []edit{
-		{"sentinel/failover.go", "if m.link.cmd.state == connClosed || m.isNode() || ", "if m.sdown || !m.connected() || m.isNode() || "},
+		{"sentinel/failover.go", "if m.link.cmd.state == connClosed || m.isClusterNode() || ", "if m.sdown || !m.connected() || m.isClusterNode() || "},
 	}},
 	{name: "timeouts count as refusals", transcript: "refused-after.txt", shows: `\+[34]\d\.\d+s \+sdown master`, edits: []edit{
 		{"sentinel/link_refusal.go", "	if !refused {", "	if false {"},
@@ -324,7 +324,7 @@ var defects = []defect{
 		{"sentinel/hello_signed.go", "	if signed.SignedWith(c.helloSecrets()) == nil {", "	if false {"},
 	}},
 	{name: "who is never to be promoted is the last choice", transcript: "candidates.txt", shows: `10.0.0.2:6379: (eligible|would be promoted)`, edits: []edit{
-		{"sentinel/copy_table.go", "case c.candidacy(r) == notPreferred:", "case false:"},
+		{"sentinel/copy_table.go", "case c.candidateSetting(r) == candidateNever:", "case false:"},
 	}},
 	{name: "a lease is granted after the vote", rule: "I-40", proxies: true, first: 54, edits: []edit{
 		{"sentinel/lease.go", "o.leases != nil && len(o.leases.votes) > 0 || o.ballot.Unfinished(o.configEpoch)", "o.leases != nil && len(o.leases.votes) > 0"},
@@ -334,7 +334,7 @@ var defects = []defect{
 		{"sentinel/lease.go", "if c.now.Mono >= c.leasedUntil(m) || v.epoch", "if true || v.epoch"},
 	}},
 	{name: "leases last however long the master has been silent", test: "TestWhenALeaseIsGranted", edits: []edit{
-		{"sentinel/lease.go", "granted = min(requested, m.currentInstance().link.lastOK+m.downAfter/2-c.now.Mono)", "granted = requested"},
+		{"sentinel/lease.go", "granted = min(requested, m.announcedInstance().link.lastOK+m.downAfter/2-c.now.Mono)", "granted = requested"},
 	}},
 	{name: "REMOVE and MONITOR end leases", test: "TestVotesWaitForLeases", edits: []edit{
 		{"sentinel/master_list.go", "leases:         c.leases[name],", "leases:         nil,"},
@@ -343,7 +343,7 @@ var defects = []defect{
 		{"sentinel/internal/lease/ledger.go", "|| held.serial > serial {", "|| held.serial <= 0 {"},
 	}},
 	{name: "the leases of a former life are forgotten", test: "TestRestartWaitsForEarlierLeases", edits: []edit{
-		{"sentinel/core.go", "c.bootLeases = now.Mono + leaseBoot", "_ = leaseBoot"},
+		{"sentinel/core.go", "c.bootLeases = now.Mono + leaseRestartWait", "_ = leaseRestartWait"},
 	}},
 	{name: "the own vote does not wait for leases", test: "TestTheOwnVoteWaitsForLeases", edits: []edit{
 		{"sentinel/elect.go", "return m.failover.voteSeq <= c.durableSeq && c.now.Mono >= c.leasedUntil(m)", "return m.failover.voteSeq <= c.durableSeq"},
@@ -379,7 +379,7 @@ var defects = []defect{
 		{"internal/proxy/guard/observe.go", "case !s.isRedisSentinel() && !g.hasLease(s):", "case false:"},
 	}},
 	{name: "an unfinished vote ends leases permanently", rule: "I-44", proxies: true, edits: []edit{
-		{"sentinel/elect_schedule.go", "case c.unconfirmed(m):", "case false:"},
+		{"sentinel/elect_schedule.go", "case c.needsConfirmingElection(m):", "case false:"},
 	}},
 	{name: "a replica that discarded its data is promoted", ci: true, transcript: "evidence-diskless.txt", shows: `\+switch-master m1 10.0.0.1 6379 10.0.0.2`, edits: []edit{
 		{"replication/evidence.go", "case r.discarded:", "case false:"},
@@ -389,7 +389,7 @@ var defects = []defect{
 		{"replication/evidence.go", "stoppedLast && in.position() >= max(h.Newest(), r.offset)", "stoppedLast"},
 	}},
 	{name: "stale INFO counts towards min-good-replicas", ci: true, transcript: "min-good-stale.txt", shows: `\+selected-slave`, edits: []edit{
-		{"sentinel/failover_prefer.go", "(!m.sdown || c.fresh(m, r))", "(true || c.fresh(m, r))"},
+		{"sentinel/failover_prefer.go", "(!m.sdown || c.hasFreshInfo(m, r))", "(true || c.hasFreshInfo(m, r))"},
 	}},
 	{name: "an unchecked restarted master gets leases", transcript: "lost-master-one-write.txt", shows: `:250 :3`, edits: []edit{
 		{"sentinel/lease.go", "case c.awaitsRestartCheck(m):", "case false:"},

@@ -6,13 +6,13 @@ var outageDefects = []defect{
 		{"sentinel/failover_candidate.go", "return r.infoAt < f.stateSince && !r.infoError", "return false"},
 	}},
 	{name: "outage: a sent promotion dooms the master", transcript: "outage-late-promotion.txt", shows: `\+switch-master m1`, edits: []edit{
-		{"sentinel/failover.go", "return !f.sentOne || !m.synchronous()", "return !f.sentOne"},
+		{"sentinel/failover.go", "return !f.promotionWasSent || !m.synchronous()", "return !f.promotionWasSent"},
 	}},
 	{name: "outage: the master is not retried after a late reply", transcript: "outage-same-connection.txt", shows: `\+switch-master m1`, edits: []edit{
 		{"sentinel/failover_retry.go", "if !isNewConnection && !mayBeAwaited {", "if _ = mayBeAwaited; !isNewConnection {"},
-		{"sentinel/failover_wait.go", "if m.sdown && m.mayBeSpared() {", "if false {"},
+		{"sentinel/failover_wait.go", "if m.sdown && m.abortsOnRecovery() {", "if false {"},
 	}},
 	{name: "outage: a slow candidate loses its place", transcript: "candidate-slow.txt", shows: `\+selected-slave slave 10\.0\.0\.2:`, edits: []edit{
-		{"sentinel/failover_candidate.go", "case r.gone, !f.needsReplyFrom(r):", "case r.gone, !f.needsReplyFrom(r), c.now.Mono > f.stateSince+selectAny:"},
+		{"sentinel/failover_candidate.go", "case r.isDropped, !f.needsReplyFrom(r):", "case r.isDropped, !f.needsReplyFrom(r), c.now.Mono > f.stateSince+replyWait:"},
 	}},
 }
