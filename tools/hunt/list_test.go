@@ -70,7 +70,7 @@ var defects = []defect{
 		{"sentinel/command.go", "nil, in.MayVote)", "nil, false)"},
 	}},
 	{name: "an instance that refuses the transaction is left as it is", rule: "I-11", first: 11, edits: []edit{
-		{"sentinel/failover_order.go", "case to.Same(m.announcedAddr()) && !i.addr.Same(to) && i.link.cmd.state != connClosed:", "case false:"},
+		{"sentinel/failover_order.go", "case to.Same(m.announcedAddr()) && !i.addr.Same(to) && i.link.cmd.state != connClosed:", "case false && to.Same(to):"},
 	}},
 	{name: "the switch waits for who cannot link", transcript: "straggler.txt", shows: `no \+switch-master within|s1 \+5\d\.\d+s \+switch-master`, edits: []edit{
 		{"sentinel/failover_repoint.go", "min(reconfWait, m.failoverTimeout)", "m.failoverTimeout"},
