@@ -82,7 +82,10 @@ func (c *Core) endDelivery(d *delivery) {
 // localWord is the last argument of a forwarded command. It keeps the receiver from forwarding the command again.
 const localWord = "LOCAL"
 
-func isLocal(in Request) bool { return equalFold(string(in.Args[len(in.Args)-1]), localWord) }
+// isLocal reports whether a peer has forwarded the request. The marker follows the master's name, which may be "local" too.
+func isLocal(in Request) bool {
+	return len(in.Args) > 3 && equalFold(string(in.Args[len(in.Args)-1]), localWord)
+}
 
 // forwardToPeers sends the request in, a FORGET or an ACK, to the voting peers of m, and makes w wait for their replies. It
 // does nothing if a peer has forwarded the request. The new delivery replaces a pending one with the same words.

@@ -49,3 +49,9 @@ func TestMaintenanceAcknowledgements(t *testing.T) {
 		})
 	}
 }
+
+// Rule: G-84.
+func TestMasterNamedLocalIsNoMarker(t *testing.T) {
+	require.False(t, isLocal(request(1, "SENTINEL", "ACK", "local")))
+	require.True(t, isLocal(request(1, "SENTINEL", "ACK", "local", "LOCAL")))
+}
