@@ -131,7 +131,9 @@ func (c *Core) failoverRefusal(m *master, want *failoverRequest) refusal.Reason 
 		}
 	}
 	d := c.manualDecision(m, &failoverRequest{to: want.to, force: want.force})
-	hasOutdatedFiles := func(r bestcopy.Report) bool { return r.Rejection == refusal.OutdatedFiles.String() }
+	hasOutdatedFiles := func(r bestcopy.Report) bool {
+		return r.Candidate.AwaitsRewrite && !r.Candidate.Tried && !r.Candidate.Node
+	}
 	switch {
 	case d.chosen() == nil && m.synchronous() && m.sdown && !want.force:
 		return refusal.SyncBlocked{Cause: c.syncFailoverBlocked(m)}

@@ -2,7 +2,6 @@ package sentinel
 
 import (
 	"gosentinel/internal/rules/bestcopy"
-	"gosentinel/internal/rules/health"
 	"gosentinel/internal/rules/membership"
 	"gosentinel/sentinel/internal/hello"
 )
@@ -38,9 +37,4 @@ func (c *Core) isImportedHello(m *master, h *hello.Message, from *instance) bool
 	}
 	announced, known := c.cachedAddress(h.MasterIP, h.MasterPort)
 	return !known || m.instanceAt(announced) == nil
-}
-
-// importText completes a sentence about a master that isImporting.
-func (c *Core) importText(m *master) string {
-	return health.ImportProgress(&m.info, m.infoText)
 }

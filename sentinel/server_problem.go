@@ -68,7 +68,7 @@ func (m *master) lags(r *replica) bool {
 // measured against the master's INFO, so there are none without a working master.
 func (c *Core) replicationProblems(m *master) (problems []status.ServerProblem) {
 	if c.isImporting(m) {
-		return []status.ServerProblem{{Address: c.replicaName(m.addr), Code: status.ProblemImporting, Text: c.importText(m)}}
+		return []status.ServerProblem{{Address: c.replicaName(m.addr), Code: status.ProblemImporting, Text: health.ImportProgress(&m.info, m.infoText)}}
 	}
 	if m.sdown || m.role != replication.Master {
 		return nil

@@ -251,7 +251,7 @@ func (t *table) allLinksTooOld(unfit bool) bool {
 // anyGuarded reports whether FORCE would make a replica promotable.
 func (t *table) anyGuarded() bool {
 	for k := range t.Servers {
-		if t.reports[k].Candidate.Barred == textGuarded && t.isAllowed(k) {
+		if t.reports[k].isGuarded && t.isAllowed(k) {
 			return true
 		}
 	}

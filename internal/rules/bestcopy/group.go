@@ -193,6 +193,8 @@ type Report struct {
 	// Rejection says why it is not an eligible replica, or is "". The best available copy can be
 	// selected despite a rejection.
 	Rejection string
+
+	isGuarded bool // it is barred only to protect a healthy master
 }
 
 // Decision is the result of Decide.

@@ -41,7 +41,7 @@ func newTable(g *Group, request Request) *table {
 	for k := range t.reports {
 		r := &t.reports[k]
 		if r.Candidate.Barred == "" {
-			r.Candidate.Barred = t.dataBar(k)
+			r.Candidate.Barred, r.isGuarded = t.dataBar(k)
 		}
 		r.Rejection = replication.Reject(r.Candidate, t.limits)
 	}
@@ -243,27 +243,25 @@ func (t *table) followsOtherMaster(k int) bool {
 	return source > Master && t.serves(source)
 }
 
-// dataBar says why a replica's data excludes it, or returns "".
+// dataBar says why a replica's data excludes it, or returns "". isGuarded says that FORCE would lift that bar.
 //
 // Rule: D-10, D-13, G-48.
-func (t *table) dataBar(k int) string {
+func (t *table) dataBar(k int) (why string, isGuarded bool) {
 	s := &t.Servers[k]
 	switch {
 	case k == Master:
 	case t.RefuseForeign && t.hasOtherID(s.Info):
-		return "it holds a different data set"
+		return "it holds a different data set", false
 	case t.Mode == Synchronous || t.Force || s.Presence > Unreported:
 	case t.sharesLoss(k) && s.Info.ReplID == t.Servers[Master].Info.ReplID:
-		return "it already replicates from the restarted master"
+		return "it already replicates from the restarted master", false
 	case t.sharesLoss(k):
-		return "it does not have the data that the restarted master has lost"
+		return "it does not have the data that the restarted master has lost", false
 	case t.guardsMaster() && !t.hasMastersData(k):
-		return textGuarded
+		return "it is not in sync with the master, which is up and would lose its data", true
 	}
-	return ""
+	return "", false
 }
-
-const textGuarded = "it is not in sync with the master, which is up and would lose its data"
 
 // guardsMaster reports whether a manual failover would replace a master that responds and may have keys.
 func (t *table) guardsMaster() bool {
