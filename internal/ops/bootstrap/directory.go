@@ -141,7 +141,7 @@ func (d *deployment) read(name string) error {
 		}
 		for file, text := range d.stored[dir] {
 			if dir == privateDir || (dir == scriptsDir && scriptWithCRLF.Match(text)) {
-				d.stored[dir][file] = hostplan.WithLF(text)
+				d.stored[dir][file] = hostplan.WithLF(syntax.Decode(text))
 			}
 		}
 		d.folders[hostDir(dir)] = maps.Clone(d.stored[dir])
