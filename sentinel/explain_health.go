@@ -39,7 +39,8 @@ func (m *master) hasRejectedWrites() bool {
 	return m.info.MinReplicas && m.process.rejections.AreCurrent
 }
 
-// impairment returns the reason why a master that is up does not serve its clients, or nil if it does.
+// impairment returns why a master that is up cannot serve its clients, or nil if no such reason is known. A linked
+// seed is a server that only the configuration file names as the master, and that replicates from another.
 func (m *master) impairment() refusal.Reason {
 	switch {
 	case m.loading():

@@ -30,7 +30,8 @@ type failoverRequest struct {
 // isOwn reports whether this Sentinel has made the request itself.
 func (w *failoverRequest) isOwn() bool { return w.stalledDisk || w.failback }
 
-// adaptedTo replaces a group's FAILOVER with CLUSTER FAILOVER for a shard, whose master then waits for its replica.
+// adaptedTo turns COORDINATED into lossless for a shard. A cluster node has no FAILOVER command. It switches over without
+// a loss through CLUSTER FAILOVER, which takes no timeout.
 //
 // Rule: CL-40.
 func (w failoverRequest) adaptedTo(m *master) failoverRequest {

@@ -152,7 +152,8 @@ func (c *Core) replacePausedConnection(l *link) {
 	}
 }
 
-// isPauseCurrent reports whether the latest PUBLISH was blocked, and the next one is not overdue.
+// isPauseCurrent reports whether a PUBLISH was found blocked so recently that the pause may still last. Only hellos
+// reveal a pause, and they are suspended after each detection, so the evidence counts for twice that suspension.
 func (c *Core) isPauseCurrent(l *link) bool {
 	return l.pausedSince != 0 && c.now.Mono < l.hellosResumeAt+helloSuspension
 }
