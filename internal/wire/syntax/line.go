@@ -17,6 +17,12 @@ import (
 // passwords need not be UTF-8.
 func Decode[T string | []byte](content T) T {
 	text, _, _ := transform.String(encoding.BOMOverride(transform.Nop), string(content)) // the decoders replace invalid input instead of failing
+	// UTF-8 that a shell has appended to UTF-16 decodes as other characters, which can hide a directive
+	// or change a password. Such a file keeps its NUL bytes, so that its reader rejects it.
+	isUTF16 := strings.HasPrefix(string(content), "\xff\xfe") || strings.HasPrefix(string(content), "\xfe\xff")
+	if isUTF16 && (len(content)%2 != 0 || strings.Count(text, "\n") != strings.Count(string(content), "\n")) {
+		return content
+	}
 	// Each part of a concatenated file can begin with a mark.
 	return T(strings.ReplaceAll(text, "\n\ufeff", "\n"))
 }

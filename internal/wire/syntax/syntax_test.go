@@ -116,8 +116,15 @@ func TestDecode(t *testing.T) {
 		"\ufeffcaf\xe9 \ufeff":   "caf\xe9 \ufeff",
 		"\xff\xfe\xe9\x00\n\x00": "é\n",
 		"\xfe\xff\x00\xe9\x00\n": "é\n",
-		"\xff\xfea\x00b":         "a\ufffd",
 	} {
 		require.Equal(t, want, Decode(content), "%q", content)
+	}
+}
+
+// A line that a shell appends to a UTF-16 file must not disappear into the comment before it.
+func TestDecodeLeavesMixedEncodingsUnchanged(t *testing.T) {
+	const comment = "\xff\xfe#\x00 \x00a\x00"
+	for _, appended := range []string{"\nrequirepass secret\n", "requirepass secret\n", "odd"} {
+		require.Equal(t, comment+appended, Decode(comment+appended))
 	}
 }
