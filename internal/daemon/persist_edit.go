@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"gosentinel/conf"
+	"gosentinel/internal/wire/syntax"
 )
 
 var errSkipped = errors.New("the save was skipped")
@@ -61,7 +62,7 @@ func undoesEdit(original, edited, saved []byte) bool {
 	const inOriginal, inEdited, inSaved = 1, 2, 4
 	places := map[string]int{}
 	for place, text := range map[int][]byte{inOriginal: original, inEdited: edited, inSaved: saved} {
-		for line := range bytes.Lines(text) {
+		for line := range bytes.Lines(syntax.Decode(text)) {
 			places[string(bytes.TrimSpace(line))] |= place
 		}
 	}

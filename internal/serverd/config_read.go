@@ -100,7 +100,7 @@ func (c *serverConfig) readFile(path string) error {
 	}
 	info, err := os.Stat(path)
 	c.hasPipe = c.hasPipe || (err == nil && !info.Mode().IsRegular())
-	c.fileSizes[path] = len(text)
+	c.fileSizes[path] = len(syntax.Decode(text))
 	c.bytesRead += len(text)
 	if c.bytesRead > maxConfigBytes {
 		return fmt.Errorf("%s: the configuration and its included files exceed the limit of %d MiB", path, maxConfigBytes>>20)
