@@ -120,7 +120,7 @@ func (c *Core) markChangedAdvisory() {
 	}
 }
 
-// markMasterChanged is change for the saved record of m.
+// markMasterChanged records that the saved record of m has changed.
 func (c *Core) markMasterChanged(m *master) {
 	m.saved = nil
 	c.markChanged()

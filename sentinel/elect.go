@@ -346,7 +346,7 @@ func (m *master) raiseVoterCount() {
 	}
 }
 
-// votesNeeded returns the number of votes that this attempt needs. It uses the most voters known at any time during the
+// votesNeeded returns the number of votes that this attempt needs. It uses the most voters known at any step of the
 // attempt, so that removing a peer cannot lower the majority.
 //
 // Rule: E-18, S-4.

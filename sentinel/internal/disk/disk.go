@@ -94,9 +94,8 @@ type VotingSuspension struct {
 	Floor quorum.Epoch  // the highest epoch seen before Until
 }
 
-// Forbids observes the epoch of a vote request, and reports whether the vote must be refused.
+// Forbids reports whether a vote in epoch must be refused. The caller calls Observe first.
 func (s *VotingSuspension) Forbids(now time.Duration, epoch quorum.Epoch) bool {
-	s.Observe(now, epoch)
 	return s.Until != quorum.DistantPast && (now < s.Until || epoch <= s.Floor)
 }
 

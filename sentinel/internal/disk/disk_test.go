@@ -38,6 +38,7 @@ func TestStall(t *testing.T) {
 // Rule: E-45.
 func TestVotingSuspension(t *testing.T) {
 	s := VotingSuspension{Until: SuspensionSpan}
+	s.Observe(0, 7)
 	require.True(t, s.Forbids(0, 7))
 	require.True(t, s.Forbids(SuspensionSpan, 7))
 	require.False(t, s.Forbids(SuspensionSpan, 8))

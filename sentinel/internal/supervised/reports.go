@@ -52,5 +52,5 @@ func JournalReach(summaries []string) status.JournalReach {
 	if len(seconds) == 0 {
 		return status.JournalReach{}
 	}
-	return status.JournalReach{int64(slices.Min(seconds)), int64(slices.Max(seconds))}
+	return status.JournalReach{Oldest: int64(slices.Min(seconds)), Newest: int64(slices.Max(seconds))}
 }
