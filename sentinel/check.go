@@ -40,7 +40,7 @@ func (c *Core) Check() {
 	}
 }
 
-// checkDownCount verifies l.downs, the cached number of the link's users that are SDOWN. If it were wrongly 0, a reply to
+// checkDownCount verifies l.sdownUsers, the cached number of the link's users that are SDOWN. If it were wrongly 0, a reply to
 // PING would not re-evaluate those users.
 func (l *link) checkDownCount() {
 	downs := 0
