@@ -16,7 +16,7 @@ var errSkipped = errors.New("the save was skipped")
 //
 // Rule: C-93.
 func (p *persister) updateEditedFile(edited []byte, state conf.State) error {
-	current := p.render(nil, state)
+	edited, current := syntax.Decode(edited), p.render(nil, state)
 	next := withDataHistory(edited, current)
 	if bytes.Equal(next, edited) {
 		if !p.hasSkipped {
@@ -28,7 +28,7 @@ func (p *persister) updateEditedFile(edited []byte, state conf.State) error {
 	if err := p.writer.Save(p.path, next); err != nil {
 		return err
 	}
-	p.known = withDataHistory(p.known, current)
+	p.known = withDataHistory(syntax.Decode(p.known), current)
 	return nil
 }
 

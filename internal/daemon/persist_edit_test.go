@@ -55,6 +55,25 @@ func TestEditSurvivesASaveOfTheDataHistory(t *testing.T) {
 	}
 }
 
+// Rule: C-93.
+func TestEditInUTF16(t *testing.T) {
+	const original = "sentinel monitor m 10.0.0.1 6379 2\n#gosentinel data-history m x\n"
+	const edited = "# managed by a tool\n" + original
+	encoded := []byte("\xff\xfe" + strings.Join(strings.Split(edited, ""), "\x00") + "\x00")
+	require.False(t, undoesEdit([]byte(original), encoded, []byte(edited)))
+
+	path := filepath.Join(t.TempDir(), "sentinel.conf")
+	require.NoError(t, os.WriteFile(path, []byte(original), 0o600))
+	loaded := ReadConfig(path, nil).Config
+	p := &persister{writer: newWriter(safefile.OSDisk{}), log: slog.New(slog.DiscardHandler), path: path, values: loaded.Values, known: []byte(original)}
+	require.NoError(t, os.WriteFile(path, encoded, 0o600))
+	loaded.State.Masters[0].DataHistory = "y"
+	require.NoError(t, p.do(saveJob{state: loaded.State, seq: 1}).err)
+	saved, err := os.ReadFile(path)
+	require.NoError(t, err)
+	require.Equal(t, strings.Replace(edited, "m x", "m y", 1), string(saved))
+}
+
 // Rule: R-8.
 func TestOnlyASentinelThatMustSaveReservesSpace(t *testing.T) {
 	plain, synchronous := &conf.Master{}, &conf.Master{Options: conf.Options{SyncReplicas: 1}}

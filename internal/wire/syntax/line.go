@@ -5,6 +5,7 @@ import (
 	"iter"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	encoding "golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
@@ -17,14 +18,17 @@ import (
 // passwords need not be UTF-8.
 func Decode[T string | []byte](content T) T {
 	text, _, _ := transform.String(encoding.BOMOverride(transform.Nop), string(content)) // the decoders replace invalid input instead of failing
-	// UTF-8 that a shell has appended to UTF-16 decodes as other characters, which can hide a directive
-	// or change a password. Such a file keeps its NUL bytes, so that its reader rejects it.
-	isUTF16 := strings.HasPrefix(string(content), "\xff\xfe") || strings.HasPrefix(string(content), "\xfe\xff")
-	if isUTF16 && (len(content)%2 != 0 || strings.Count(text, "\n") != strings.Count(string(content), "\n")) {
+	// Text that a shell has appended to UTF-16 decodes as characters outside ASCII, which can hide a
+	// directive or change a password. Such a file keeps its NUL bytes, so that its reader rejects it.
+	if last, size := utf8.DecodeLastRuneInString(text); isUTF16(string(content)) && size > 0 && last > unicode.MaxASCII {
 		return content
 	}
 	// Each part of a concatenated file can begin with a mark.
 	return T(strings.ReplaceAll(text, "\n\ufeff", "\n"))
+}
+
+func isUTF16(text string) bool {
+	return strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff")
 }
 
 // Lines decodes a file and yields its lines with their numbers, from 1, without the line feed.
@@ -63,6 +67,9 @@ func Words(line string) (words []string, ok bool) {
 // InvisibleHint names the first character of line that looks like a blank or like nothing
 // and is neither, as in text copied from a web page or a terminal. It is "" if there is none.
 func InvisibleHint(line string) string {
+	if isUTF16(line) { // the first line of a file that Decode has left unchanged
+		return "the file is UTF-16, but may have UTF-8 appended; save it as UTF-8"
+	}
 	for _, r := range line {
 		if !unicode.IsPrint(r) && (r > ' ' || !resp.IsSpace(byte(r))) {
 			return fmt.Sprintf("the line contains the invisible character %U; retype it", r)

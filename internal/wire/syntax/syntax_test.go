@@ -116,6 +116,8 @@ func TestDecode(t *testing.T) {
 		"\ufeffcaf\xe9 \ufeff":   "caf\xe9 \ufeff",
 		"\xff\xfe\xe9\x00\n\x00": "é\n",
 		"\xfe\xff\x00\xe9\x00\n": "é\n",
+		"\xff\xfe\x0a\x4e\n\x00": "\u4e0a\n",
+		"\xff\xfea\x00":          "a",
 	} {
 		require.Equal(t, want, Decode(content), "%q", content)
 	}
@@ -124,7 +126,8 @@ func TestDecode(t *testing.T) {
 // A line that a shell appends to a UTF-16 file must not disappear into the comment before it.
 func TestDecodeLeavesMixedEncodingsUnchanged(t *testing.T) {
 	const comment = "\xff\xfe#\x00 \x00a\x00"
-	for _, appended := range []string{"\nrequirepass secret\n", "requirepass secret\n", "odd"} {
+	for _, appended := range []string{"\nrequirepass secret\n", "requirepass secret\n", "odd", "port 26380"} {
 		require.Equal(t, comment+appended, Decode(comment+appended))
+		require.Contains(t, InvisibleHint(comment+appended), "save it as UTF-8")
 	}
 }
