@@ -86,13 +86,16 @@ func (o *importCommand) readSourceTLS() error {
 	if o.caFile != "" {
 		text, err := os.ReadFile(o.caFile)
 		config.RootCAs = x509.NewCertPool()
-		found := config.RootCAs.AppendCertsFromPEM(text)
+		found := config.RootCAs.AppendCertsFromPEM(syntax.Decode(text))
 		if !found {
 			return fmt.Errorf("--source-cacert: %w", cmp.Or(err, errors.New("no certificate in "+o.caFile)))
 		}
 	}
 	if o.certFile+o.keyFile != "" {
-		pair, err := tls.LoadX509KeyPair(o.certFile, cmp.Or(o.keyFile, o.certFile))
+		chain, chainErr := os.ReadFile(o.certFile)
+		key, keyErr := os.ReadFile(cmp.Or(o.keyFile, o.certFile))
+		pair, pairErr := tls.X509KeyPair(syntax.Decode(chain), syntax.Decode(key))
+		err := cmp.Or(chainErr, keyErr, pairErr)
 		if err != nil {
 			return fmt.Errorf("--source-cert: %w", err)
 		}
