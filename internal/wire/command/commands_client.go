@@ -166,7 +166,7 @@ KILL <option> <value> [<option> <value> [...]]
     * ADDR (<ip:port>|<unixsocket>:0)
       Those that come from this address.
     * LADDR (<ip:port>|<unixsocket>:0)
-      Those that came in at this address of ours.
+      Those that connected to this local address.
     * TYPE (NORMAL|MASTER|REPLICA|PUBSUB)
       Those of this type.
     * USER <username>
