@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -465,17 +466,14 @@ func (c *Core) handleClusterNodes(rc *redisCluster, i *instance, v resp.Value) {
 		at = i.addr
 	}
 	cluster.Locate(nodes, at.WithAlias(""))
-	why := ""
 	switch {
 	case v.Kind == resp.Error:
-		why = problems.Printable(v.Str)
-	case err != nil:
-		why = err.Error()
-	case !rc.reports.Belongs(nodes):
-		why = "it belongs to a different cluster (if the cluster was re-created, remove it and monitor it again)"
+		err = errors.New(problems.Printable(v.Str))
+	case err == nil && !rc.reports.Belongs(nodes):
+		err = cluster.ErrOtherCluster
 	}
-	if why != "" {
-		c.recordUnusableTopology(rc, at, why)
+	if err != nil {
+		c.recordUnusableTopology(rc, at, err.Error())
 		rc.recordOwnReport(i, nodes, c.now.Mono)
 		c.recordReplacedNodes(rc)
 		// A replica that was reset owns no slots, whatever the other nodes report, because they do not learn of a

@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/sentinel/internal/cmdargs"
+	"gosentinel/sentinel/internal/refusal"
 )
 
 // optionsOrRefuse returns the target of SENTINEL SET: a master, or a cluster and the template of its shards' options.
@@ -48,16 +49,16 @@ func (c *Core) mastersOrRefuse(in Request) (masters []*master, known bool) {
 	return nil, false
 }
 
-// inapplicableOptionError returns the error reply if an option does not apply to the target of SENTINEL SET, or "". The target is
+// inapplicableOption returns the refusal if an option does not apply to the target of SENTINEL SET, or nil. The target is
 // the cluster rc, or a plain master if rc is nil.
 //
 // Rule: CL-2.
-func inapplicableOptionError(o cmdargs.Option, rc *redisCluster) string {
+func inapplicableOption(o cmdargs.Option, rc *redisCluster) refusal.Reason {
 	switch {
 	case rc != nil && !o.IsOf(conf.OfClusters):
-		return "ERR Option '" + cmdargs.Echo(o.Typed) + "' does not apply to a cluster"
+		return refusal.NotForClusters{Option: cmdargs.Echo(o.Typed)}
 	case rc == nil && !o.IsOf(conf.OfMasters):
-		return "ERR Unknown option or number of arguments for SENTINEL SET '" + cmdargs.Echo(o.Typed) + "'"
+		return refusal.UnknownSetOption{Option: cmdargs.Echo(o.Typed)}
 	}
-	return ""
+	return nil
 }

@@ -81,6 +81,7 @@ func (rc *redisCluster) matchRules(s *cluster.Shard) []func(*master) bool {
 		// The owner has m's address. m's recorded owner has no slots, or is unknown, as it is after a start.
 		func(m *master) bool { return !rc.view.Owns(m.shard.owner) && owner.Addr.Same(m.addr) },
 		// The name outranks the saved list of nodes, because replicas may have moved while this Sentinel was down.
+		// If the node at m's address owns slots, m is that node's shard, whatever its name.
 		func(m *master) bool { return m.shard.owner == "" && m.name == name && !rc.ownsAt(m.addr) },
 		// The owner is a known node of the shard, as after an ordinary switch.
 		func(m *master) bool { return slices.Contains(m.shard.nodes, s.Owner) },
@@ -90,7 +91,12 @@ func (rc *redisCluster) matchRules(s *cluster.Shard) []func(*master) bool {
 	}
 }
 
-// ownsAt reports whether the node at an address owns slots.
+// ownsAt reports whether the node that now has an address owns slots in the merged view of the cluster. It is false
+// before there is a view, and for a node that the view lacks.
+//
+// A monitored master's address alone does not show that. The node there may have been demoted, or reset and so have a
+// new ID, while other nodes still list the former owner at that address. nodeAt therefore goes by the ID that the node
+// itself reports. If it still claims slots that a node with a higher epoch has taken, the view does not count them.
 func (rc *redisCluster) ownsAt(a replication.Addr) bool {
 	n := rc.nodeAt(a)
 	return n != nil && rc.view.Owns(n.ID)

@@ -101,7 +101,7 @@ func (c *Core) masterFacts(m *master) diagnose.Master {
 		f.Loading = refusal.Text(m.impairment())
 	}
 	if c.inMaintenance(m) && m.restartedUnassigned() && c.isHeldByMaintenance(m) {
-		f.IsUnassigned, f.Obstacle = true, c.rejoinObstacle(m, c.automaticDecision(m))
+		f.IsUnassigned, f.Obstacle = true, c.rejoinObstacle(m, c.automaticDecision(m)).String()
 	}
 	f.Preferred, f.PreferredBy = c.preferredServer(m)
 	return f

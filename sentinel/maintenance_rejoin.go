@@ -78,7 +78,7 @@ func (m *master) hasDataOf(r *replica) bool {
 //
 // Rule: G-81, G-101.
 func (c *Core) maintenanceHold(m *master) time.Duration {
-	if !c.inMaintenance(m) || !m.restartedUnassigned() || c.rejoinObstacle(m, c.automaticDecision(m)) != "" {
+	if !c.inMaintenance(m) || !m.restartedUnassigned() || c.rejoinObstacle(m, c.automaticDecision(m)).Exists() {
 		return m.maintenanceUntil
 	}
 	// The peers may remember an import that this Sentinel forgot when it restarted. They then refuse every vote.
@@ -96,9 +96,9 @@ const (
 
 func (c *Core) isHeldByMaintenance(m *master) bool { return c.now.Mono < c.maintenanceHold(m) }
 
-// rejoinObstacle returns why d must not be carried out during maintenance, or "". m has restarted without a role, and
+// rejoinObstacle returns what forbids carrying out d during maintenance, if anything. m has restarted without a role, and
 // may get a replacement or its role back only if that loses no data and undoes nothing that an operator did.
-func (c *Core) rejoinObstacle(m *master, d *decision) string {
+func (c *Core) rejoinObstacle(m *master, d *decision) bestcopy.Obstacle {
 	comeback := bestcopy.Comeback{
 		Servers: c.reportedServers(m), Chosen: bestcopy.None, WasImporting: m.copies.wasImporting,
 		History: &m.copies.history, Superseded: m.supersededReplicas(), HasGroupID: m.hasGroupID(),
@@ -158,7 +158,7 @@ func (c *Core) maintenanceForbids(m *master, d *decision) bool {
 	case !c.inMaintenance(m), f.kind.isManual(), f.promotionWasSent:
 		return false
 	case m.restartedUnassigned():
-		return c.rejoinObstacle(m, d) != ""
+		return c.rejoinObstacle(m, d).Exists()
 	}
 	return f.kind == kindAutomatic || m.copies.wasImporting
 }

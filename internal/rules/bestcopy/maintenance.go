@@ -80,41 +80,81 @@ type Comeback struct {
 	Moved string
 }
 
-// Obstacle says why the group must wait for the end of maintenance, or returns "" if a failover may proceed.
+// Obstacle is why a group must wait for the end of maintenance. The zero value means that it need not.
+type Obstacle struct {
+	kind   obstacleKind
+	server string // the name of the server that it concerns, if any
+}
+
+type obstacleKind uint8
+
+const (
+	noObstacle obstacleKind = iota
+	unfinishedImport
+	movedReplica
+	possibleBackup
+	unknownCopy
+	unprovenMaster
+	newerCopy
+)
+
+// Exists reports whether the group must wait.
+func (o Obstacle) Exists() bool { return o.kind != noObstacle }
+
+// String describes the obstacle, or returns "" if there is none.
+func (o Obstacle) String() string {
+	switch o.kind {
+	case unfinishedImport:
+		return "an import or a restore has not finished"
+	case movedReplica:
+		return o.server + " has been reconfigured manually"
+	case possibleBackup:
+		return "it may hold a restored backup, which a failover would overwrite"
+	case unknownCopy:
+		return o.server + " is down or loading, and may have newer data"
+	case unprovenMaster:
+		return "nothing proves that it has loaded the group's latest data"
+	case newerCopy:
+		return "a new master might lack data that " + o.server + " has"
+	}
+	return ""
+}
+
+// Obstacle returns why the group must wait for the end of maintenance, or the zero value if a failover may proceed.
 //
 // Rule: G-101.
-func (c Comeback) Obstacle() string {
+func (c Comeback) Obstacle() Obstacle {
 	// The data may be half replaced, and only the command that began that may open the group.
 	if c.WasImporting {
-		return "an import or a restore has not finished"
+		return Obstacle{kind: unfinishedImport}
 	}
 	// A failover would undo the operator's change.
 	if c.Moved != "" {
-		return c.Moved + " has been reconfigured manually"
+		return Obstacle{movedReplica, c.Moved}
 	}
 	if c.IsComplete && c.mayOverwriteBackup() {
-		return "it may hold a restored backup, which a failover would overwrite"
+		return Obstacle{kind: possibleBackup}
 	}
 	if c.IsComplete {
-		return ""
+		return Obstacle{}
 	}
 	for _, s := range c.Servers {
 		if s.Presence != Present || s.Info.Loading {
-			return s.Name + " is down or loading, and may have newer data"
+			return Obstacle{unknownCopy, s.Name}
 		}
 	}
 	// A master that lacks data may hold a backup, which the promotion of a replica would overwrite.
 	if !c.HasGroupID {
-		return "nothing proves that it has loaded the group's latest data"
+		return Obstacle{kind: unprovenMaster}
 	}
 	other := c.History.firstNotIn(c.Servers, Master, c.Superseded)
 	if other == None && c.Chosen != None {
 		other = c.History.firstNotIn(c.Servers, c.Chosen, c.Superseded)
 	}
 	if other != None {
-		return "a new master might lack data that " + c.Servers[other].Name + " has"
+		return Obstacle{newerCopy, c.Servers[other].Name}
 	}
-	return ""
+	return Obstacle{}
 }
 
 // mayOverwriteBackup reports whether an operator may have replaced or deleted the master's files, and

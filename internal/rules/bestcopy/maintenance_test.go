@@ -67,7 +67,7 @@ func TestComebackNeedsAProof(t *testing.T) {
 			{Name: "r1", Presence: Present, Info: restartedAt("a", 100)},
 		}}
 		test.change(&c)
-		require.Equal(t, test.want, c.Obstacle(), name)
+		require.Equal(t, test.want, c.Obstacle().String(), name)
 	}
 }
 
@@ -92,7 +92,7 @@ func TestComebackKeepsARestoredBackup(t *testing.T) {
 			Servers: []Server{{Info: test.master}, {Info: test.member}}, Chosen: 1,
 			IsComplete: true, HasGroupID: test.master.ReplID == "a",
 		}
-		require.Equal(t, test.waits, c.Obstacle() != "", name)
+		require.Equal(t, test.waits, c.Obstacle().Exists(), name)
 	}
 }
 

@@ -182,7 +182,7 @@ type Decider struct {
 	replaced         int
 	majorityHeardAt  time.Duration // a majority of the masters has certainly been up at this time or later
 	quietAt          time.Duration // see quietSince
-	serving          string        // see mayServe
+	serving          *servingPart  // see mayServe
 	electsItself     string        // the reason of row 7
 
 	// The index of the first shard of each kind; -1 = none.
@@ -330,8 +330,8 @@ func (o *Decider) takeOver(of int) Decision {
 	if o.firstUntaken >= 0 && o.firstUntaken < of {
 		return Decision{Row: 9, Because: "waiting for the failover of " + o.Shards[o.firstUntaken].Name}
 	}
-	if o.serving != "" && !o.Always {
-		return Decision{Row: 10, Because: o.serving + ", so they may still be serving clients. To force a takeover, run SENTINEL FAILOVER " + syntax.RedisWord(s.Name)}
+	if o.serving != nil && !o.Always {
+		return Decision{Row: 10, Because: o.serving.String() + ", so they may still be serving clients. To force a takeover, run SENTINEL FAILOVER " + syntax.RedisWord(s.Name)}
 	}
 	if o.firstReached >= 0 {
 		return Decision{Row: 11, Because: "other nodes still reach the master of " + o.Shards[o.firstReached].Name}
@@ -346,24 +346,38 @@ func (o *Decider) takeOver(of int) Decision {
 	return Decision{Act: TakeOver, Row: 13, Because: fmt.Sprintf("%d of %s down: the cluster cannot hold an election", o.lost, plural.Count(len(o.Shards), "master"))}
 }
 
-// mayServe says why the unreachable part may still be serving, or returns "" if it cannot be. A
-// minority of masters stops automatically, and so does a majority that lacks a shard if full coverage
-// is required.
+// servingPart is an unreachable majority of the masters that may still be serving clients.
+type servingPart struct {
+	silent, masters int
+	// isPartial means that it does not need all slots. Otherwise it may have a node of every shard.
+	isPartial bool
+}
+
+func (p *servingPart) String() string {
+	why := "together with a node of every shard"
+	if p.isPartial {
+		why = "and full slot coverage is not required"
+	}
+	return fmt.Sprintf("%d of %s unresponsive but possibly running, %s", p.silent, plural.Count(p.masters, "master"), why)
+}
+
+// mayServe returns the unreachable part if it may still be serving, or nil. A minority of masters
+// stops automatically, and so does a majority that lacks a shard if full coverage is required.
 //
 // Rule: CL-33.
-func (o *Outlook) mayServe() string {
-	// One that is up, but owes an answer, may be cut off with them.
+func (o *Outlook) mayServe() *servingPart {
+	// A master that is up, but whose reply is late, may be isolated with the others.
 	silent := o.count(func(s *Lookout) bool { return s.Master == Silent || s.Master == Up && s.Doubtful })
 	if silent < o.half() {
-		return ""
+		return nil
 	}
 	if o.Partial {
-		return fmt.Sprintf("%d of %s unresponsive but possibly running, and full slot coverage is not required", silent, plural.Count(len(o.Shards), "master"))
+		return &servingPart{silent: silent, masters: len(o.Shards), isPartial: true}
 	}
 	if o.count(func(s *Lookout) bool { return s.Silent }) == len(o.Shards) {
-		return fmt.Sprintf("%d of %s unresponsive but possibly running, together with a node of every shard", silent, plural.Count(len(o.Shards), "master"))
+		return &servingPart{silent: silent, masters: len(o.Shards)}
 	}
-	return ""
+	return nil
 }
 
 // quietSince returns when the last unresponsive master has stopped serving on its own, including nodes

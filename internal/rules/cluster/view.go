@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"sort"
@@ -129,6 +130,9 @@ func (m *Map) Remember(ids []string) {
 		m.former[id] = true
 	}
 }
+
+// ErrOtherCluster describes a node for which Belongs is false.
+var ErrOtherCluster = errors.New("it belongs to a different cluster (if the cluster was re-created, remove it and monitor it again)")
 
 // Belongs reports whether the node that sent this list is in the known cluster. A node that was reset,
 // or has joined another cluster, says nothing about it. If no cluster is known yet, some node in the
