@@ -191,15 +191,14 @@ func (c *Core) linkDown(in LinkDown) {
 		c.handleServerProbeClosed(in.Link)
 		return
 	}
-	l := cn.link
-	failedDial := !cn.pubsub && cn.state == connOpening
+	l, end := cn.link, cn.describeEnd(in)
+	failedDial := !cn.pubsub && end.WasOpening
 	// Only the instance's own IP shows what is wrong with it (B-1128).
 	if cn.isAlternativeIP {
 		in.Ours = in.Ours && l.search.LocalError
 	} else {
-		// Both need the connection's state, which is reset below.
-		c.logConnectionEnd(cn, in)
-		c.recordConnectionEnd(cn, in)
+		c.logConnectionEnd(cn, end)
+		c.recordConnectionEnd(cn, end)
 	}
 	c.noteConnectionClosed(cn)
 	c.releaseConn(cn)
@@ -211,7 +210,7 @@ func (c *Core) linkDown(in LinkDown) {
 		c.recordLocalDialError(l, cn, in.Reason)
 	}
 	// Only an attempt that fails immediately causes an event.
-	if cn.dialedAt == c.now.Mono && in.Reason != "" {
+	if cn.dialedAt == c.now.Mono && end.Reason.IsKnown {
 		c.emitDialFailure(l, cn, in.Reason)
 	}
 	if failedDial {

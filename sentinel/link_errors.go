@@ -100,13 +100,14 @@ func (c *Core) logSubscribeResult(cn *conn, in *Hello) {
 }
 
 // logConnectionEnd logs why a connection has ended, if that points to a lasting problem.
-func (c *Core) logConnectionEnd(cn *conn, in LinkDown) {
-	c.logProblem(cn.link, cn.describeEnd(in).Note(&cn.link.openProblems, c.now.Mono, cn.topic(), &cn.earlyEnds))
+func (c *Core) logConnectionEnd(cn *conn, end connerr.End) {
+	c.logProblem(cn.link, end.Note(&cn.link.openProblems, c.now.Mono, cn.topic(), &cn.earlyEnds))
 }
 
+// describeEnd classifies the end of cn. It must be called before the connection is released, which resets its state.
 func (cn *conn) describeEnd(in LinkDown) connerr.End {
 	return connerr.End{
-		Reason: in.Reason, IsLocal: in.Ours, IsRefused: in.Refused,
+		Reason: connerr.ClassifyReason(in.Reason), IsLocal: in.Ours, IsRefused: in.Refused,
 		WasOpening: cn.state == connOpening, WasUnanswered: cn.state == connUp && !cn.hasReplied,
 	}
 }
@@ -150,12 +151,12 @@ func (c *Core) unresponsiveFor(l *link) time.Duration {
 
 // recordConnectionEnd records why a command connection failed. The end of one that has had a reply
 // says nothing: either that reply was the error, or the next attempt shows whether there is one.
-func (c *Core) recordConnectionEnd(cn *conn, in LinkDown) {
-	if cn.pubsub || cn.hasReplied || in.Reason == "" {
+func (c *Core) recordConnectionEnd(cn *conn, end connerr.End) {
+	if cn.pubsub || cn.hasReplied || !end.Reason.IsKnown {
 		return
 	}
 	l := cn.link
-	l.failure.RecordEnd(c.now.Mono, cn.describeEnd(in))
+	l.failure.RecordEnd(c.now.Mono, end)
 	// +sdown reports the loss of an instance that has worked.
 	neverReachedMaster := l.users[0].kind == kindMaster && l.neverReplied()
 	if neverReachedMaster && l.failure.MarkUnreachableLogged() {

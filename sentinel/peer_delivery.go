@@ -33,7 +33,7 @@ func (c *Core) ackStatus(p *peer, d *delivery) (forwarding.State, refusal.Unackn
 	l := p.link
 	return d.Status(c.now.Mono, forwarding.Peer{
 		Conn: l.deliveryConn(), DialedAt: l.cmd.dialedAt, IsConnected: p.connected(), IsDisplaced: p.isDisplaced(),
-		IsKindKnown: l.kindOn == l.cmd.id, IsGosentinel: l.isGosentinel, KindError: l.kindError,
+		IsKindKnown: l.kindOn == l.cmd.id, IsGosentinel: l.isGosentinel, RefusesInfo: l.refusesInfo, KindError: l.kindError,
 	})
 }
 

@@ -199,7 +199,7 @@ func (c *Core) syncTarget(m *master) int {
 // does not know SENTINEL SYNC. Only evidence from the current connection counts, because p may have been upgraded.
 func (p *peer) lacksSync() bool {
 	l := p.link
-	isOtherProgram := l.kindOn == l.cmd.id && l.kindError == "" && !l.isGosentinel
+	isOtherProgram := l.kindOn == l.cmd.id && !l.refusesInfo && !l.isGosentinel
 	return isOtherProgram || p.sync.refusedOn == l.cmd.id && strings.HasPrefix(strings.ToLower(p.sync.refusal), "err unknown")
 }
 

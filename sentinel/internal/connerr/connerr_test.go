@@ -18,14 +18,14 @@ func TestEnds(t *testing.T) {
 		loggedAt int // the attempt; 0 = none
 		line     string
 	}{
-		{End{Reason: "no ports", IsLocal: true, WasOpening: true}, status.FaultLocal, 0, ""},
-		{End{Reason: "refused", IsRefused: true, WasOpening: true}, status.FaultRefused, 0, ""},
-		{End{Reason: "no route", WasOpening: true}, status.FaultNetwork, 0, ""},
-		{End{Reason: "TLS alert", WasOpening: true}, status.FaultTLS, 1, "refuses connections: TLS alert"},
-		{End{Reason: "reset", WasUnanswered: true}, status.FaultClosed, 3, "closes connections without replying: reset"},
-		{End{Reason: HandshakeTimeout, WasOpening: true}, "", 3, "does not respond to new connections: " + HandshakeTimeout},
+		{End{Reason: ClassifyReason("no ports"), IsLocal: true, WasOpening: true}, status.FaultLocal, 0, ""},
+		{End{Reason: ClassifyReason("refused"), IsRefused: true, WasOpening: true}, status.FaultRefused, 0, ""},
+		{End{Reason: ClassifyReason("no route"), WasOpening: true}, status.FaultNetwork, 0, ""},
+		{End{Reason: ClassifyReason("TLS alert"), WasOpening: true}, status.FaultTLS, 1, "refuses connections: TLS alert"},
+		{End{Reason: ClassifyReason("reset"), WasUnanswered: true}, status.FaultClosed, 3, "closes connections without replying: reset"},
+		{End{Reason: ClassifyReason(HandshakeTimeout), WasOpening: true}, "", 3, "does not respond to new connections: " + HandshakeTimeout},
 	} {
-		t.Run(tc.end.Reason, func(t *testing.T) {
+		t.Run(tc.end.Reason.Text, func(t *testing.T) {
 			var failure Failure
 			failure.RecordEnd(0, tc.end)
 			require.Equal(t, tc.fault, failure.Fault)

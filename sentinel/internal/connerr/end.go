@@ -25,18 +25,35 @@ const (
 // Fewer are normal, because a role change disconnects the server's clients.
 const earlyEndsLogged = 3
 
+// Reason is why a connection ended. The core receives it as text, which only ClassifyReason interprets.
+type Reason struct {
+	Text    string // for display
+	IsKnown bool   // a reason was given
+
+	isTLS              bool
+	isInHandshake      bool
+	isHandshakeTimeout bool
+}
+
+// ClassifyReason recognizes the phrases above in the reason for the end of a connection.
+func ClassifyReason(text string) Reason {
+	return Reason{
+		Text:               text,
+		IsKnown:            text != "",
+		isTLS:              strings.Contains(text, TLSWord),
+		isInHandshake:      strings.HasSuffix(text, InHandshake),
+		isHandshakeTimeout: text == HandshakeTimeout,
+	}
+}
+
 // End describes how a connection, or an attempt to connect, ended.
 type End struct {
-	Reason        string
+	Reason        Reason
 	IsLocal       bool // this process lacked a resource
 	IsRefused     bool // the port is closed
 	WasOpening    bool
 	WasUnanswered bool // it was established, but had received no reply
 }
-
-func (e End) isTLS() bool { return strings.Contains(e.Reason, TLSWord) }
-
-func (e End) isInHandshake() bool { return strings.HasSuffix(e.Reason, InHandshake) }
 
 func (e End) fault() status.ConnectionFault {
 	switch {
@@ -44,9 +61,9 @@ func (e End) fault() status.ConnectionFault {
 		return status.FaultLocal
 	case e.IsRefused:
 		return status.FaultRefused
-	case e.isTLS():
+	case e.Reason.isTLS:
 		return status.FaultTLS
-	case e.WasOpening && !e.isInHandshake():
+	case e.WasOpening && !e.Reason.isInHandshake:
 		return status.FaultNetwork
 	}
 	return status.FaultClosed
@@ -60,20 +77,20 @@ type EarlyEnds uint8
 func (e End) Note(set *problems.Set, now time.Duration, conn problems.Topic, earlyEnds *EarlyEnds) string {
 	// A TLS mismatch may be confirmed after the first line. Its own key gives it a line of its own.
 	key := ""
-	if e.isTLS() {
+	if e.Reason.isTLS {
 		key = TLSWord
 	}
 	var text string
 	switch {
-	case e.WasOpening && e.isTLS():
+	case e.WasOpening && e.Reason.isTLS:
 		text = "refuses " + connections(conn)
-	case e.WasUnanswered && e.Reason != "", e.isInHandshake():
+	case e.WasUnanswered && e.Reason.IsKnown, e.Reason.isInHandshake:
 		*earlyEnds = min(*earlyEnds+1, earlyEndsLogged)
 		if *earlyEnds < earlyEndsLogged {
 			return ""
 		}
 		text = "closes " + connections(conn) + " without replying"
-		if e.Reason == HandshakeTimeout {
+		if e.Reason.isHandshakeTimeout {
 			text = "does not respond to new " + connections(conn)
 		}
 	default:
@@ -82,7 +99,7 @@ func (e End) Note(set *problems.Set, now time.Duration, conn problems.Topic, ear
 	if !set.Begin(now, conn, key) {
 		return ""
 	}
-	return text + ": " + problems.PrintableReason(e.Reason)
+	return text + ": " + problems.PrintableReason(e.Reason.Text)
 }
 
 func connections(conn problems.Topic) string {

@@ -22,8 +22,9 @@ type Failure struct {
 	Since  time.Duration // the first error since the last valid reply
 	Offset int64         // the replication offset in a master's first INFO after MISCONF; 0 = none
 
-	lastAt   time.Duration
-	isLogged bool
+	lastAt    time.Duration
+	isLogged  bool
+	isMisconf bool
 }
 
 // Unresolved is the failure of an instance whose host name has never resolved.
@@ -37,12 +38,13 @@ func (f *Failure) Record(now time.Duration, fault status.ConnectionFault, text s
 		f.Since = now
 	}
 	f.Fault, f.Text, f.lastAt = fault, text, now
+	f.isMisconf = strings.HasPrefix(text, "MISCONF") // the error code of a server's reply
 }
 
 // RecordEnd records the end of a connection that has had no reply.
 func (f *Failure) RecordEnd(now time.Duration, end End) {
-	if end.Reason != HandshakeTimeout {
-		f.Record(now, end.fault(), problems.PrintableReason(end.Reason))
+	if !end.Reason.isHandshakeTimeout {
+		f.Record(now, end.fault(), problems.PrintableReason(end.Reason.Text))
 		return
 	}
 	// Without TLS, a hung server has an open connection and no error. It gets the same diagnosis with TLS.
@@ -71,7 +73,7 @@ func (f *Failure) IsUnresponsive() bool {
 }
 
 // RejectsWrites reports whether the error is MISCONF. Unlike BUSY and NOAUTH, it does not apply to INFO.
-func (f *Failure) RejectsWrites() bool { return strings.HasPrefix(f.Text, "MISCONF") }
+func (f *Failure) RejectsWrites() bool { return f.isMisconf }
 
 // MarkUnreachableLogged returns true once if the port stays closed or the host unreachable.
 // The other faults are logged by End.Note and ErrorReply.Note.

@@ -91,7 +91,8 @@ type Peer struct {
 	IsDisplaced  bool // another process replies at its address
 	IsKindKnown  bool // it has replied to INFO on this connection
 	IsGosentinel bool
-	KindError    string // its error reply to INFO
+	RefusesInfo  bool   // that reply was an error
+	KindError    string // the text of that error
 }
 
 // State is how far a delivery has come.
@@ -122,7 +123,7 @@ func (d *Delivery) Status(now time.Duration, p Peer) (State, refusal.Unacknowled
 		return Unreachable, refusal.Unacknowledged{Cause: refusal.AckUnreachable}
 	case p.IsDisplaced:
 		return Unreachable, refusal.Unacknowledged{Cause: refusal.AckOtherProcess}
-	case p.IsKindKnown && p.KindError != "":
+	case p.IsKindKnown && p.RefusesInfo:
 		return Failed, refusal.Unacknowledged{Cause: refusal.AckInfoRefused, Detail: p.KindError}
 	case p.IsKindKnown && !p.IsGosentinel:
 		return Unsupported, refusal.Unacknowledged{Cause: refusal.AckUnsupported}

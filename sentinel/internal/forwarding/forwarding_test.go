@@ -48,7 +48,7 @@ func TestStatusWithoutAReply(t *testing.T) {
 		{Peer{}, Unreachable},
 		{Peer{IsConnected: true, IsDisplaced: true}, Unreachable},
 		{Peer{IsConnected: true, IsKindKnown: true}, Unsupported},
-		{Peer{IsConnected: true, IsKindKnown: true, KindError: "NOPERM"}, Failed},
+		{Peer{IsConnected: true, IsKindKnown: true, RefusesInfo: true}, Failed},
 		{Peer{IsConnected: true, DialedAt: 1}, Awaited},
 		{Peer{IsConnected: true}, Failed},
 	} {
