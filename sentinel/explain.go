@@ -56,7 +56,8 @@ func (c *Core) Explanation(name string) (status.Explanation, bool) {
 	x.Reasons = slices.Concat(
 		diagnose.ExplainConnections(x.ConnectionErrors, undiscovered), e.config(), e.ping(),
 		diagnose.ExplainHealth(m.impairment(), m.sdown, c.tlsFailures(m)),
-		e.replicationLinks(), problemReasons(x.ServerProblems), e.startFailures(), e.sync(x.Sync), e.cluster(),
+		e.replicationLinks(), diagnose.ExplainServerProblems(x.ServerProblems),
+		diagnose.ExplainStartFailures(c.conditionFacts(m), m.shard != nil), e.sync(x.Sync), e.cluster(),
 		e.agreement(), e.ballot(), e.pendingElection(), e.attempt(), e.replicas(), e.failback(),
 		diagnose.ExplainDisk(c.disk.Blocking && !c.disk.Failing, c.diskProblem(), c.slowDisk),
 	)
@@ -74,45 +75,23 @@ func (c *Core) Masters() []string {
 }
 
 // explainer gathers the facts for the reasons in one master's explanation. Each method covers one topic, and returns
-// nil if the topic does not apply. Package diagnose has most of the wording.
+// nil if the topic does not apply. Package diagnose has the wording.
 type explainer struct {
 	c *Core
 	m *master
 }
 
-// facts builds the Data of a reason from alternating names and values. It converts durations to milliseconds.
-func facts(pairs ...any) map[string]any {
-	data := make(map[string]any, len(pairs)/2)
-	for i := 0; i+1 < len(pairs); i += 2 {
-		value := pairs[i+1]
-		if d, ok := value.(time.Duration); ok {
-			value = ms(d)
-		}
-		data[pairs[i].(string)] = value
-	}
-	return data
-}
-
 // ago formats the time since t.
-func (e explainer) ago(t time.Duration) string {
-	if t == never {
-		return "never"
-	}
-	return status.Lasting(e.c.now.Mono-t) + " ago"
-}
+func (e explainer) ago(t time.Duration) string { return diagnose.Ago(e.c.now.Mono, t) }
 
 // config reports the master's address and epochs, and which Sentinel last switched it.
 func (e explainer) config() []status.Reason {
 	c, m := e.c, e.m
-	text := fmt.Sprintf("master %s, config epoch %d, current epoch %d", c.replicaName(m.announcedAddr()), m.configEpoch, c.epoch)
-	if m.switched.wall != 0 {
-		by := "this Sentinel"
-		if m.switched.by != "" {
-			by = c.candidateName(m, quorum.RunID(m.switched.by))
-		}
-		text += fmt.Sprintf(", switched by %s at %s", by, m.switched.wall)
+	config := diagnose.Configuration{
+		Address: c.replicaName(m.announcedAddr()), ConfigEpoch: m.configEpoch, CurrentEpoch: c.epoch,
+		SwitchedAt: m.switched.wall, IsOwnSwitch: m.switched.by == "", SwitchedBy: c.candidateName(m, quorum.RunID(m.switched.by)),
 	}
-	return []status.Reason{{Code: "config", OK: status.Neutral, Text: text, Rule: "B-432", Data: facts("config_epoch", uint64(m.configEpoch), "current_epoch", uint64(c.epoch))}}
+	return []status.Reason{config.Reason()}
 }
 
 // ping explains why this Sentinel considers the master SDOWN or not.
@@ -149,8 +128,10 @@ func (e explainer) agreement() []status.Reason {
 
 func (e explainer) peerStates() (states []diagnose.PeerState) {
 	for _, p := range e.m.peers {
+		isUpstream := !p.link.isGosentinel && p.link.proof != proofNone // the kind of a peer that has never replied is unknown
 		s := diagnose.PeerState{
-			Name: e.peerLabel(p), HasNoVote: p.isDisplaced(), IsConnected: p.connected(), IsDown: p.sdown, DownFor: e.c.now.Mono - p.sdownSince,
+			Name:      diagnose.PeerLabel(e.c.replicaName(p.addr), p.runID, isUpstream),
+			HasNoVote: p.isDisplaced(), IsConnected: p.connected(), IsDown: p.sdown, DownFor: e.c.now.Mono - p.sdownSince,
 			ReportsDown: p.reportsDown(e.c), ReportedDown: p.opinionDown, HasRepliedSinceSDown: p.repliedInOutage,
 			Vote: p.voteReply.kind.String(), HasGranted: p.voteReply.kind == quorum.VoteGranted,
 		}
@@ -160,15 +141,6 @@ func (e explainer) peerStates() (states []diagnose.PeerState) {
 		states = append(states, s)
 	}
 	return states
-}
-
-// peerLabel returns p's address and short run ID, with a note if it is not gosentinel.
-func (e explainer) peerLabel(p *peer) string {
-	kind := ""
-	if !p.link.isGosentinel && p.link.proof != proofNone { // the kind of a peer that has never replied is unknown
-		kind = ", Redis or Valkey Sentinel"
-	}
-	return e.c.replicaName(p.addr) + " (" + shortID(p.runID) + kind + ")"
 }
 
 // ballot reports this Sentinel's latest vote, and for how long that prevents a vote for another candidate.
@@ -191,39 +163,16 @@ func (e explainer) ballot() []status.Reason {
 
 // replicas explains which server would be promoted now, and gives the verdict on each replica.
 func (e explainer) replicas() []status.Reason {
-	standings, d := e.c.replicaVerdicts(e.m), e.c.decision(e.m)
-	r := status.Reason{Code: "replicas", OK: status.Bad, Rule: "B-711",
-		Text: fmt.Sprintf("no replica can be promoted (%d known)", len(standings))}
-	if d.chosen() != nil {
-		r.OK, r.Text = status.Good, "a replica can be promoted"
+	c, m := e.c, e.m
+	standings, d := c.replicaVerdicts(m), c.decision(m)
+	s := diagnose.Selection{
+		HasChoice: d.chosen() != nil, RestoresMaster: d.chosen() == &m.instance, IsMasterLoading: m.loading(),
+		IsWaiting: c.waitText(d) != "", WaitsFor: c.waitText(d), HasDeadline: d.waitsUntilDeadline(), WaitLeft: d.Deadline - c.now.Mono,
 	}
-	if d.chosen() == &e.m.instance {
-		r.Text = "the master itself has the best copy and can be restored"
+	for _, standing := range standings {
+		entry := diagnose.SelectionEntry{Standing: standing, Rank: d.preferenceOrder(standing.Replica)}
+		entry.LagBytes, entry.HasLag = c.lagOf(m.replicaNamed(standing.Replica))
+		s.Replicas = append(s.Replicas, entry)
 	}
-	if why := e.c.waitText(d); why != "" {
-		r.Text, r.Rule = "waiting: "+why, "D-8"
-	}
-	if d.waitsUntilDeadline() {
-		r.Data = facts("left_ms", d.Deadline-e.c.now.Mono)
-	}
-	if e.m.loading() {
-		r.Text += "; replicas cannot connect to the master until it has loaded"
-	}
-	for i := range standings {
-		s := &standings[i]
-		text := s.Replica + " " + s.Verdict
-		if s.Because != "" {
-			text += ": " + s.Because
-		}
-		data := facts("replica", s.Replica, "verdict", s.Verdict, "because", s.Because,
-			"rank", d.preferenceOrder(s.Replica), "priority", s.Priority, "offset", s.Offset, "link_down_ms", s.LinkDownMS, "ping_age_ms", s.PingAgeMS, "foreign", s.Foreign)
-		if lag, known := e.c.lagOf(e.m.replicaNamed(s.Replica)); known {
-			data["lag_bytes"] = lag
-		}
-		r.Sub = append(r.Sub, status.Reason{Code: "replica", OK: status.Neutral, Text: text, Data: data})
-	}
-	return []status.Reason{r}
+	return []status.Reason{s.Reason()}
 }
-
-// shortID returns the first 8 characters of a run ID, which identify a Sentinel in messages.
-func shortID(id string) string { return id[:min(8, len(id))] }

@@ -160,13 +160,8 @@ func (m *master) repointProgress() (done, all int) {
 // candidateName returns the name under which messages show the candidate with a run ID: its address if it is a known
 // peer.
 func (c *Core) candidateName(m *master, id quorum.RunID) string {
-	switch p := m.findPeer(string(id)); {
-	case id == c.self():
-		return "itself"
-	case id == "":
-		return "an unknown Sentinel (only the epoch was saved)"
-	case p != nil:
+	if p := m.findPeer(string(id)); p != nil && id != "" {
 		return c.replicaName(p.addr)
 	}
-	return shortID(string(id))
+	return diagnose.CandidateName(id, c.self())
 }

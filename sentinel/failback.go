@@ -336,7 +336,7 @@ func (e explainer) failback() []status.Reason {
 		return []status.Reason{r}
 	}
 	obstacle, wait := c.decideFailback(m, target)
-	r.Data = facts("target", target.name, "wait_ms", max(wait, 0), "attempts", m.failback.attempts)
+	r.Data = map[string]any{"target": target.name, "wait_ms": ms(max(wait, 0)), "attempts": m.failback.attempts}
 	r.Text = failovertext.Failback{Target: target.name, Obstacle: obstacle, Refusal: m.failback.refusal, Wait: wait, Attempts: m.failback.attempts}.String()
 	return []status.Reason{r}
 }

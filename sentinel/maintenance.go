@@ -11,6 +11,7 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/cmdargs"
+	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/forwarding"
 	"gosentinel/sentinel/internal/refusal"
 )
@@ -185,7 +186,7 @@ func (c *Core) setMaintenance(m *master, state conf.Maintenance, duration time.D
 		if !was {
 			c.distrustRestartsSince(m, state.Stamp)
 		}
-		c.logLine(event.LevelWarning, "Maintenance of '"+m.clusterOrMasterName()+"' started for "+strconv.FormatInt(int64(duration/time.Second), 10)+" s by Sentinel "+shortID(state.By))
+		c.logLine(event.LevelWarning, "Maintenance of '"+m.clusterOrMasterName()+"' started for "+strconv.FormatInt(int64(duration/time.Second), 10)+" s by Sentinel "+diagnose.ShortID(state.By))
 	case was:
 		c.logLine(event.LevelWarning, "Maintenance of '"+m.clusterOrMasterName()+"' ended")
 	}

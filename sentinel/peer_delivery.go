@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/forwarding"
 	"gosentinel/sentinel/internal/refusal"
 )
@@ -41,7 +42,7 @@ func (l *link) deliveryConn() forwarding.Conn { return forwarding.Conn(l.cmd.id)
 
 // peerReason names p and says why it has not acknowledged.
 func (c *Core) peerReason(p *peer, reason refusal.Unacknowledged) string {
-	return "Sentinel " + shortID(p.runID) + " at " + c.replicaName(p.addr) + ": " + reason.String()
+	return diagnose.WhyUnacknowledged(c.replicaName(p.addr), p.runID, reason)
 }
 
 // canDeliver reports whether d can be sent to p now.

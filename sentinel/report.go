@@ -3,6 +3,7 @@ package sentinel
 import (
 	"gosentinel/quorum"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/outage"
 	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
@@ -98,7 +99,7 @@ func (c *Core) ensureReport(m *master, cause string) *outage.Report {
 		return m.openReport
 	}
 	m.openReport = outage.Open(c.now.Mono, outage.Start{
-		Wall: status.Moment(c.now.Wall), SentinelID: shortID(c.myID), Master: m.name, Address: c.replicaName(m.addr), Cause: cause,
+		Wall: status.Moment(c.now.Wall), SentinelID: diagnose.ShortID(c.myID), Master: m.name, Address: c.replicaName(m.addr), Cause: cause,
 		IsSynchronous: m.synchronous(), IsStartup: c.isJoining(m),
 		MayChangeMembers: (m.wantsSync() || m.peerWantsSync()) && m.disputedSince == never,
 	})

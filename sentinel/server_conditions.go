@@ -143,19 +143,6 @@ func (c *Core) currentConditions(m *master) []serverCondition {
 	return slices.DeleteFunc(sorted, func(condition serverCondition) bool { return !c.conditionHolds(m, condition) })
 }
 
-// startFailures returns a reason for each server that its supervisor cannot start.
-func (e explainer) startFailures() (reasons []status.Reason) {
-	for _, condition := range e.c.currentConditions(e.m) {
-		if condition.code != diagnose.CodeStartFailed {
-			continue
-		}
-		address := e.c.replicaName(condition.addr)
-		text := diagnose.StartFailureText(address, condition.text, e.m.shard != nil)
-		reasons = append(reasons, status.Reason{Code: "start_failed", OK: status.Bad, Rule: "M-26", Data: facts("address", address), Text: text})
-	}
-	return reasons
-}
-
 // noteSupervised records that a supervisor has registered the server.
 func (r *supervisorReport) noteSupervised() { r.supervised = true }
 

@@ -84,10 +84,3 @@ func (c *Core) replicationProblems(m *master) (problems []status.ServerProblem) 
 	}
 	return problems
 }
-
-func problemReasons(problems []status.ServerProblem) (reasons []status.Reason) {
-	for _, p := range problems {
-		reasons = append(reasons, status.Reason{Code: "server", OK: status.Bad, Text: p.Sentence(), Data: facts("address", p.Address, "problem", string(p.Code))})
-	}
-	return reasons
-}
