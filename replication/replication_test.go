@@ -172,7 +172,8 @@ func TestReject(t *testing.T) {
 	} {
 		c := good
 		spoil(&c)
-		require.NotEmpty(t, Reject(c, testLimits), name)
+		require.True(t, Reject(c, testLimits).Applies(), name)
+		require.NotEmpty(t, Reject(c, testLimits).String(), name)
 		require.Equal(t, -1, Best([]Candidate{c}, testLimits), name)
 	}
 }
@@ -192,7 +193,7 @@ func TestRejectWhoIsBehind(t *testing.T) {
 		{5000, true, "1000 bytes behind, max-lag is 100"},
 	} {
 		c := Candidate{Priority: 100, Offset: tc.offset, Foreign: tc.foreign}
-		require.Equal(t, tc.want, Reject(c, l))
+		require.Equal(t, tc.want, Reject(c, l).String())
 		require.Empty(t, Reject(c, testLimits), "off")
 		byHand := l
 		byHand.ByHand = true

@@ -216,14 +216,14 @@ func (c *Core) staleReplicas(m *master) *cluster.Risk {
 			Priority: 1, LinkDown: candidate.LinkDown, Offset: candidate.Offset, Lag: candidate.Lag,
 			Foreign: candidate.Foreign, Unsynced: candidate.Unsynced, Evidence: candidate.Evidence,
 		}, limits)
-		if lacks == "" && r.currency() == health.Outdated {
-			lacks = "it fell behind before the master failed"
+		if !lacks.Applies() && r.currency() == health.Outdated {
+			lacks.Cause = replication.RejectedFellBehind
 		}
 		switch {
-		case lacks == "" && replication.Reject(candidate, limits) == "":
+		case !lacks.Applies() && !replication.Reject(candidate, limits).Applies():
 			return nil
-		case lacks != "" && why == nil:
-			why = &cluster.Risk{Kind: cluster.RiskStaleReplicas, Source: r.name, Lacks: lacks}
+		case lacks.Applies() && why == nil:
+			why = &cluster.Risk{Kind: cluster.RiskStaleReplicas, Source: r.name, Lacks: lacks.String()}
 		}
 	}
 	return why

@@ -53,7 +53,7 @@ func (c *Core) clusterOverview(rc *redisCluster) status.ClusterOverview {
 // countsAsPromotable reports whether a replica that is up counts as promotable when the loss of a host is assessed. Only a
 // report on its current connection counts against it, so that a reconnect raises no false alarm.
 func (c *Core) countsAsPromotable(r *replica) bool {
-	return !r.connected() || r.infoAt <= r.link.cmd.dialedAt || c.decision(r.of).reportOf(r).Rejection == ""
+	return !r.connected() || r.infoAt <= r.link.cmd.dialedAt || !c.decision(r.of).reportOf(r).Rejection.Applies()
 }
 
 // clusterHosts returns the hosts of a cluster's nodes, by name, with what the loss of each would mean now.
@@ -98,7 +98,7 @@ func (c *Core) shardNodes(m *master) []diagnose.ShardNode {
 	}
 	nodes := []diagnose.ShardNode{describe(&m.instance, "")}
 	for k, report := range c.decision(m).replicas() {
-		nodes = append(nodes, describe(&m.replicas[k].instance, report.Rejection))
+		nodes = append(nodes, describe(&m.replicas[k].instance, report.Rejection.String()))
 	}
 	return nodes
 }

@@ -73,6 +73,6 @@ func TestForeignReplicaNever(t *testing.T) {
 	require.Empty(t, r.c.decision(x.of).reportOf(x).Candidate.Barred)
 	require.Equal(t, "+OK", r.line("sentinel", "set", "mm", "gosentinel-foreign-replica", "NEVER"))
 	m.copies.last.ReplID = "a"
-	require.Equal(t, "it holds a different data set", r.c.decision(x.of).reportOf(x).Candidate.Barred)
+	require.Equal(t, "it holds a different data set", r.c.decision(x.of).reportOf(x).Candidate.Barred.String())
 	require.Equal(t, "-ERR Invalid argument 'first' for SENTINEL SET 'gosentinel-foreign-replica'", r.line("sentinel", "set", "mm", "gosentinel-foreign-replica", "first"))
 }

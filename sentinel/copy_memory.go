@@ -11,6 +11,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/diagnose"
 )
 
 // This file turns INFO replies into what a Sentinel remembers about a group's data.
@@ -41,12 +42,9 @@ type copyMemory struct {
 	saveAt   time.Duration       // when the changed history is written; 0 = it is unchanged
 	saveSeq  Seq                 // any write with a higher number includes the change
 
-	hasLoss    bool          // the master has lacked data since its last restart
-	lossText   string        // what it has lacked
-	lossAt     time.Duration // when that was found; 0 = no loss is being acted on
-	lossAgreed bool          // see bestcopy.Memory
-	doubtText  string        // signs of a loss in that restart that did not justify a failover
-	doubtAt    time.Duration
+	restart    diagnose.Restart // what the master has lacked since its last restart
+	lossAt     time.Duration    // when a loss was found; 0 = none is being acted on
+	lossAgreed bool             // see bestcopy.Memory
 
 	peerErrorReplyAt time.Duration // when the master last replied to a peer with an error, as far as is known
 
@@ -64,7 +62,7 @@ type review struct {
 	reviewAt         time.Duration // when it must be repeated without an input; 0 = never
 	waitLogged       bool          // logWait has logged this deadline and reason
 	loggedDeadline   time.Duration
-	loggedReason     string
+	loggedReason     bestcopy.Reason
 	risks            []promotionRisk // what each recent promotion may have lost
 }
 
@@ -122,7 +120,7 @@ func (c *Core) observeProcess(i *instance) {
 			unchecked: restarted || i.mayHaveRestarted(), revision: p.revision,
 		}
 		if i.kind == kindMaster && restarted {
-			m.copies.hasLoss, m.copies.lossText, m.copies.lossAt, m.copies.doubtText = false, "", 0, ""
+			m.copies.restart, m.copies.lossAt = diagnose.Restart{}, 0
 		}
 		if i.kind == kindMaster && p.unchecked {
 			for _, r := range m.replicas {

@@ -41,7 +41,7 @@ func (c *Core) reviewCopies(m *master) {
 	if d.Accept {
 		c.acceptRestart(m)
 	}
-	awaited := (d.Action == bestcopy.Wait && d.Reason != "") || c.now.Mono < m.retry.until
+	awaited := (d.Action == bestcopy.Wait && d.Reason.Exists()) || c.now.Mono < m.retry.until
 	if awaited && !memory.waiting {
 		memory.waiting = true
 		c.touch(m.link) // the master is dialed more often during the wait
@@ -74,13 +74,14 @@ func (c *Core) recordLoss(m *master, d *decision) {
 		if agreed && m.canElect() {
 			memory.lossAgreed = true
 		}
-	case d.Loss != "":
-		memory.hasLoss, memory.lossText, memory.lossAt, memory.lossAgreed = true, d.Loss, max(c.now.Mono, 1), false
-		c.logLine(event.LevelWarning, m.describe(c)+" "+d.Loss)
+	case d.Loss.Exists():
+		memory.restart.Loss, memory.restart.IsAccepted = d.Loss, false
+		memory.lossAt, memory.lossAgreed = max(c.now.Mono, 1), false
+		c.logLine(event.LevelWarning, m.describe(c)+" "+memory.restart.LossText())
 		m.eachInstance(func(i *instance) { c.touch(i) }) // servers are queried more often
-	case d.Doubt != "" && !d.Comparing && memory.doubtText == "":
-		memory.doubtText, memory.doubtAt = diagnose.ToleratedDoubt(d.Doubt), c.now.Mono
-		c.logLine(event.LevelWarning, m.describe(c)+" "+memory.doubtText)
+	case d.Doubt.Exists() && !d.Comparing && !memory.restart.Doubt.Exists():
+		memory.restart.Doubt, memory.restart.DoubtAt = d.Doubt, c.now.Mono
+		c.logLine(event.LevelWarning, m.describe(c)+" "+memory.restart.DoubtText())
 	}
 }
 
@@ -94,19 +95,6 @@ func (m *master) canElect() bool {
 		}
 	}
 	return connected >= quorum.Need(m.voters(), m.options.Quorum)
-}
-
-// doubtShownFor is how long a doubt is a finding: long enough for an alert, but it usually has a
-// harmless cause and must not need an operator to clear it.
-const doubtShownFor = 15 * time.Minute
-
-// lossFinding is the text of the finding about m's last restart, or "".
-func (c *Core) lossFinding(m *master) string {
-	memory := &m.copies
-	if memory.lossText == "" && c.now.Mono < memory.doubtAt+doubtShownFor {
-		return memory.doubtText
-	}
-	return memory.lossText
 }
 
 // needsCopyReview reports whether reviewCopies can have anything to do. It saves building the decision table for a healthy
@@ -134,7 +122,7 @@ func (c *Core) acceptRestart(m *master) {
 		c.logLine(event.LevelWarning, "Accepting the restart of "+m.describe(c)+": no better copy could be promoted in time, so its replicas will copy its data")
 	}
 	if memory.lossAt != 0 {
-		memory.lossText = diagnose.AcceptedLoss(memory.lossText)
+		memory.restart.IsAccepted = true
 	}
 	memory.history.Accept()
 	memory.last, memory.lossAt = replication.ProcessOf(&m.info), 0
@@ -184,7 +172,7 @@ func (m *master) unfitCause() string {
 	if !m.copies.unfit {
 		return ""
 	}
-	return diagnose.UnfitMaster(m.role == replication.Replica, m.copies.lossText)
+	return diagnose.UnfitMaster(m.role == replication.Replica, m.copies.restart.LossText())
 }
 
 // awaitsRestartCheck reports whether leases are withheld because the master may have restarted and

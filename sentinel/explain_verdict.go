@@ -83,7 +83,7 @@ func (c *Core) noCandidate(m *master) *diagnose.NoCandidate {
 		return nil
 	case m.synchronous():
 		return &diagnose.NoCandidate{IsSynchronous: true, Detail: c.syncFailoverBlocked(m).Cause}
-	case c.decision(m).Reason != "":
+	case c.decision(m).Reason.Exists():
 		return &diagnose.NoCandidate{IsWaiting: true, Detail: c.waitText(c.decision(m))}
 	}
 	return &diagnose.NoCandidate{Detail: c.rejectionSummary(m)}

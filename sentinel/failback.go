@@ -12,6 +12,7 @@ import (
 	"gosentinel/internal/wire/reply"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
+	"gosentinel/replication"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/failovertext"
 	"gosentinel/sentinel/internal/hello"
@@ -114,7 +115,7 @@ func (c *Core) failbackRank(m *master) (rank int) {
 // so that the master does not move to an unstable server.
 func (c *Core) trackReadiness(r *replica) {
 	by, isCertain := c.outranksMaster(r)
-	isReady := by != "" && isCertain && c.isSwitchoverCandidate(r) && c.isFitForMove(r)
+	isReady := by != replication.NoCriterion && isCertain && c.isSwitchoverCandidate(r) && c.isFitForMove(r)
 	switch {
 	case !isReady:
 		r.readiness = readiness{}
@@ -128,7 +129,7 @@ func (c *Core) trackReadiness(r *replica) {
 func (c *Core) hasBetterServer(m *master) bool {
 	return slices.ContainsFunc(m.replicas, func(r *replica) bool {
 		by, _ := c.outranksMaster(r)
-		return by != ""
+		return by != replication.NoCriterion
 	})
 }
 
@@ -142,7 +143,7 @@ func (c *Core) failbackTarget(m *master) *replica {
 	hold := m.failbackHold()
 	unhindered := c.bestPlaced(m, func(r *replica) bool {
 		worseBy, _ := c.placement(&best.instance).Outranks(c.placement(&r.instance))
-		return r.readiness.since != 0 && worseBy == "" && !hold.Covers(r.runID) && !r.isNewerThanAnother()
+		return r.readiness.since != 0 && worseBy == replication.NoCriterion && !hold.Covers(r.runID) && !r.isNewerThanAnother()
 	})
 	return cmp.Or(unhindered, best)
 }
@@ -343,8 +344,8 @@ func (e explainer) failback() []status.Reason {
 
 func (c *Core) whyNoFailbackTarget(m *master) failovertext.NoFailbackTarget {
 	for _, r := range m.replicas {
-		if by, isCertain := c.outranksMaster(r); !isCertain || by != "" {
-			return failovertext.NoFailbackTarget{IsPriorityUnknown: !isCertain, Replica: r.name, OutranksBy: by}
+		if by, isCertain := c.outranksMaster(r); !isCertain || by != replication.NoCriterion {
+			return failovertext.NoFailbackTarget{IsPriorityUnknown: !isCertain, Replica: r.name, OutranksBy: by.String()}
 		}
 	}
 	return failovertext.NoFailbackTarget{}

@@ -134,7 +134,7 @@ func (m *master) whyCannotCatchUp(r *replica) refusal.Excuse {
 	case m.sdown && !m.isUnreachableOnlyHere(), !m.connected() && m.link.refusedAt != never:
 		return refusal.SourceDown
 	// Catching up with a master that lost its data would erase the replica's.
-	case w.target.Known() && w.runID != m.runID, m.copies.hasLoss && r.info.ReplID != m.info.ReplID:
+	case w.target.Known() && w.runID != m.runID, m.copies.restart.Loss.Exists() && r.info.ReplID != m.info.ReplID:
 		return refusal.SourceRestarted
 	}
 	return refusal.NoExcuse

@@ -254,14 +254,14 @@ func (c *Core) dryRunReply(p *preparation, target *replica, refused, obstacle re
 	m := p.of
 	d := c.manualDecision(m, &p.want)
 	run := failovertext.DryRun{
-		Refusal: refused, Obstacle: obstacle, Risk: d.Risk, IsCoordinated: p.want.coordinated, Pause: minPause, HasMinReplicas: m.info.MinReplicas,
+		Refusal: refused, Obstacle: obstacle, Risk: d.Risk.String(), IsCoordinated: p.want.coordinated, Pause: minPause, HasMinReplicas: m.info.MinReplicas,
 		Usable: c.usableSentinels(m), Voters: m.voters(), Needed: quorum.Need(m.voters(), m.options.Quorum),
 	}
 	if chosen := d.chosen(); chosen != nil {
 		run.Target = c.replicaName(chosen.addr)
 	}
 	for k, r := range m.replicas {
-		run.Replicas = append(run.Replicas, failovertext.Replica{Name: r.name, IsTarget: r == target, Rejection: d.replicas()[k].Rejection})
+		run.Replicas = append(run.Replicas, failovertext.Replica{Name: r.name, IsTarget: r == target, Rejection: d.replicas()[k].Rejection.String()})
 	}
 	if target != nil && p.refusesAck(target) && !m.failoverEndsPause() {
 		run.SlowTarget = target.name

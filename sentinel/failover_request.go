@@ -193,7 +193,7 @@ func (c *Core) targetRefusal(m *master, want *failoverRequest) refusal.Reason {
 	}
 	d := c.manualDecision(m, &failoverRequest{to: want.to, force: want.force})
 	if d.Guarded || d.replica() != r {
-		return refusal.RejectedTarget{Target: target, Rejection: d.reportOf(r).Rejection, ForceAccepts: d.Guarded}
+		return refusal.RejectedTarget{Target: target, Rejection: d.reportOf(r).Rejection.String(), ForceAccepts: d.Guarded}
 	}
 	return nil
 }

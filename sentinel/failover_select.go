@@ -232,10 +232,10 @@ func (c *Core) selectServer(m *master) {
 // Rule: D-8, D-12.
 func (c *Core) logChoice(m *master, d *decision) {
 	c.logNotAdopted(m, d)
-	if d.Risk == "" {
+	if !d.Risk.Exists() {
 		return
 	}
-	m.noteRisk(d.chosen().addr, d.Risk)
+	m.noteRisk(d.chosen().addr, d.Risk.String())
 	subject := "Failover of '" + m.name + "'"
 	if m.failover.kind.isManual() {
 		subject = "SENTINEL FAILOVER"
@@ -246,9 +246,9 @@ func (c *Core) logChoice(m *master, d *decision) {
 
 // logNotAdopted logs, once per attempt, why the server that m replicates from is not adopted as the master.
 func (c *Core) logNotAdopted(m *master, d *decision) {
-	if d.NotAdopted != "" && !m.failover.loggedUpstream {
+	if d.NotAdopted.Exists() && !m.failover.loggedUpstream {
 		m.failover.loggedUpstream = true
-		c.logLine(event.LevelWarning, m.describe(c)+" is a replica of "+replication.Join(m.info.MasterHost, m.info.MasterPort)+", which "+d.NotAdopted)
+		c.logLine(event.LevelWarning, m.describe(c)+" is a replica of "+replication.Join(m.info.MasterHost, m.info.MasterPort)+", which "+d.NotAdopted.String())
 	}
 }
 
@@ -335,7 +335,7 @@ func (c *Core) logSelectionFailure(m *master, d *decision) {
 		c.logLine(event.LevelWarning, "Failover of '"+m.name+"' aborted: "+refusal.NotInSyncAdvice)
 	case d.AwaitsMaster:
 		c.logLine(event.LevelWarning, "Failover of '"+m.name+"' refused: "+c.waitText(d))
-	case d.Reason != "" && !m.failover.kind.isManual():
+	case d.Reason.Exists() && !m.failover.kind.isManual():
 		c.logLine(event.LevelWarning, fmt.Sprintf("No server of '%s' can be promoted without risking data: %s. Bring the missing server back, or run SENTINEL FAILOVER to accept the loss", m.name, c.waitText(d)))
 	}
 }
@@ -344,7 +344,7 @@ func (c *Core) logSelectionFailure(m *master, d *decision) {
 func (c *Core) logRejections(m *master, d *decision) {
 	for k, r := range m.replicas {
 		if !d.eligible(k) {
-			c.logLine(event.LevelNotice, "Not promoted: "+r.describe(c)+": "+d.replicas()[k].Rejection)
+			c.logLine(event.LevelNotice, "Not promoted: "+r.describe(c)+": "+d.replicas()[k].Rejection.String())
 		}
 	}
 }

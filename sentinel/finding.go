@@ -100,8 +100,8 @@ func (c *Core) hasEligibleReplica(m *master) bool {
 func (c *Core) rejectionSummary(m *master) string {
 	var reasons []string
 	for k, report := range c.decision(m).replicas() {
-		if report.Rejection != "" && len(reasons) < maxListedReasons {
-			reasons = append(reasons, m.replicas[k].name+": "+report.Rejection)
+		if report.Rejection.Applies() && len(reasons) < maxListedReasons {
+			reasons = append(reasons, m.replicas[k].name+": "+report.Rejection.String())
 		}
 	}
 	if len(m.replicas) == 0 {

@@ -92,7 +92,7 @@ func (c *Core) masterFacts(m *master) diagnose.Master {
 		IsODown: m.odown, HasMasterRole: m.role == replication.Master, IsClusterNode: m.isClusterNode(), WasImporting: m.copies.wasImporting,
 		HasMinReplicas: m.info.MinReplicas, ReplicasForWrites: m.replicasForWrites(),
 		HasNoGoodReplica: m.rejectsWrites(), HasRejectedWrites: m.hasRejectedWrites(), HasPausedWrites: c.hasPausedWrites(m),
-		Loss: c.lossFinding(m),
+		Loss: m.copies.restart.Finding(c.now.Mono),
 	}
 	if m.serverFailover > replication.NoFailover {
 		f.FailoverCommandFor = c.now.Mono - m.serverFailoverSince

@@ -51,7 +51,7 @@ func TestStoppingMasterWaitsHalfItsTimeoutForOutdatedFiles(t *testing.T) {
 			r.infoAt = c.now.Mono
 			c.recordConditions(m, r.addr, "replica", map[string]string{membership.FilesOutdated: "why"})
 			c.recordConditions(m, m.addr, m.runID, map[string]string{membership.StopRequested: stop, membership.StopTimeout: timeout})
-			return c.manualDecision(m, &failoverRequest{}).replicas()[0].Candidate.Barred == refusal.OutdatedFiles.String()
+			return c.manualDecision(m, &failoverRequest{}).replicas()[0].Candidate.Barred == refusal.OutdatedFiles
 		}
 		require.True(t, isBarredAfter(0, ""))
 		require.True(t, isBarredAfter(time.Hour, "is stopping"))

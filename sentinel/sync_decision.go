@@ -37,7 +37,7 @@ func (c *Core) decideSynchronously(d *decision, g *bestcopy.Group, want *failove
 		s := &servers[k]
 		s.Candidate = g.Servers[k].Candidate
 		s.Candidate.LinkDown = 0 // the record makes this estimate of its data unnecessary
-		s.Promotable = replication.Reject(s.Candidate, d.Limits) == ""
+		s.Promotable = !replication.Reject(s.Candidate, d.Limits).Applies()
 	}
 	for k := range servers {
 		servers[k].Waited = c.coldStartWaitIsOver(m.syncInstance(k))
@@ -56,7 +56,7 @@ func (c *Core) decideSynchronously(d *decision, g *bestcopy.Group, want *failove
 		d.Basis = bestcopy.Current
 	}
 	if d.sync.Estimate {
-		d.Risk = bestcopy.TextEstimate
+		d.Risk = bestcopy.Risk{IsEstimate: true}
 	}
 	switch {
 	case d.Action == bestcopy.Keep:

@@ -65,12 +65,12 @@ func (c *Core) placement(i *instance) failback.Placement {
 	return p
 }
 
-// outranksMaster returns the criterion by which r ranks above its master, or "". isCertain is false if the master's
-// unknown priority could change the result.
-func (c *Core) outranksMaster(r *replica) (by string, isCertain bool) {
+// outranksMaster returns the criterion by which r ranks above its master, or NoCriterion. isCertain is false if the
+// master's unknown priority could change the result.
+func (c *Core) outranksMaster(r *replica) (by replication.Criterion, isCertain bool) {
 	own := c.placement(&r.instance)
 	if own.IsPriorityUnknown {
-		return "", true // it has never been promotable
+		return replication.NoCriterion, true // it has never been promotable
 	}
 	return own.Outranks(c.placement(&r.of.instance))
 }
@@ -94,7 +94,7 @@ func (c *Core) bestPlaced(m *master, admits func(*replica) bool) (best *replica)
 		by, _ := c.placement(&r.instance).Outranks(c.placement(&best.instance))
 		worseBy, _ := c.placement(&best.instance).Outranks(c.placement(&r.instance))
 		// Sentinels discover the replicas in different orders, and must name the same one.
-		if by != "" || (worseBy == "" && r.runID < best.runID) {
+		if by != replication.NoCriterion || (worseBy == replication.NoCriterion && r.runID < best.runID) {
 			best = r
 		}
 	}
@@ -113,9 +113,9 @@ func (c *Core) preferredServer(m *master) (address, by string) {
 	if best == nil {
 		return "", ""
 	}
-	by, _ = c.outranksMaster(best)
-	if by == "" {
+	criterion, _ := c.outranksMaster(best)
+	if criterion == replication.NoCriterion {
 		return "", ""
 	}
-	return c.replicaName(best.addr), by
+	return c.replicaName(best.addr), criterion.String()
 }

@@ -179,7 +179,7 @@ func (c *Core) syncFailoverBlocked(m *master) diagnose.SyncWait {
 		f.Servers = append(f.Servers, server)
 	})
 	if awaited := d.server(d.sync.Awaited); awaited != nil && awaited.replica != nil {
-		f.AwaitedName, f.AwaitedRejection = awaited.name, d.reportOf(awaited.replica).Rejection
+		f.AwaitedName, f.AwaitedRejection = awaited.name, d.reportOf(awaited.replica).Rejection.String()
 	}
 	if forced := c.manualDecision(m, &failoverRequest{force: true}).chosen(); forced != nil {
 		f.Forced = c.replicaName(forced.addr)

@@ -88,7 +88,7 @@ var defects = []defect{
 		{"sentinel/failover_cluster.go", "if r.infoAt != never && !r.isClusterNode() {", "if false {"},
 	}},
 	{name: "a node of another cluster is a candidate", test: "TestReject", edits: []edit{
-		{"replication/rank.go", "case c.Node:", "case false:"},
+		{"replication/reject.go", "case c.Node:", "case false:"},
 	}},
 	{name: "an INFO that was refused is asked for a period later", transcript: "busy-old-master.txt", shows: `\+27\.\d+s \+convert-to-slave`, edits: []edit{
 		{"sentinel/detect_sdown.go", "\t\tc.requestInfoNow(i)\n\t\tc.event(", "\t\tc.event("},
@@ -276,7 +276,7 @@ var defects = []defect{
 		{"internal/rules/bestcopy/adopt.go", "if k != None {\n\t\treturn k, Handover", "if k != None && !t.Down {\n\t\treturn k, Handover"},
 	}},
 	{name: "a replica is promoted however far it is behind", transcript: "max-lag.txt", shows: `BROKEN .* G-45: .*`, edits: []edit{
-		{"replication/rank.go", "case l.MaxLag > 0 &&", "case false &&"},
+		{"replication/reject.go", "case l.MaxLag > 0 &&", "case false &&"},
 	}},
 	{name: "promise is enough", transcript: "coordinated.txt", shows: `-role-change slave 10\.0\.0\.1:6379 .* is master`, edits: []edit{
 		{"sentinel/failover_coordinated.go", "f.switchoverProgress.isAccepted = true", "f.switchoverProgress.isAccepted = true\n\t\tc.sendOrder(&f.promoted.instance, replication.Addr{})"},

@@ -88,16 +88,16 @@ func (t *table) anyDetached() bool {
 // Otherwise it returns None and, if there is such a server, the reason.
 //
 // Rule: D-12.
-func (t *table) upstream() (int, string) {
+func (t *table) upstream() (int, Objection) {
 	master := &t.Servers[Master]
 	k, in := master.Follows, t.Group.Upstream
 	switch {
 	case t.Mode != Asynchronous, t.Manual, t.Promoting:
-		return None, ""
+		return None, Objection{}
 	case !t.available(Master), !isLinked(master.Info), k == None:
-		return None, ""
+		return None, Objection{}
 	case k == Outside && in == nil:
-		return Outside, ""
+		return Outside, Objection{}
 	case k == Outside:
 	case !t.available(k), t.Servers[k].Candidate.InfoAge > roleAge:
 		in = &replication.Info{}
@@ -106,15 +106,15 @@ func (t *table) upstream() (int, string) {
 	}
 	switch {
 	case in.Role == replication.Unknown:
-		return None, "does not reply to INFO"
+		return None, Objection{cause: sourceUnresponsive}
 	case in.Role != replication.Master, in.RunID == master.Info.RunID:
-		return None, "is not a master either and reports role:" + in.Role.String()
+		return None, Objection{sourceNotMaster, in.Role}
 	case !t.isMember(k, in):
-		return None, "is not a member of this group and is not adopted. To monitor it instead, use SENTINEL REMOVE and SENTINEL MONITOR"
+		return None, Objection{cause: sourceNotMember}
 	case k != Outside && t.onlyStartedAsMaster(k):
-		return None, ""
+		return None, Objection{}
 	}
-	return k, ""
+	return k, Objection{}
 }
 
 func (t *table) isMember(k int, in *replication.Info) bool {

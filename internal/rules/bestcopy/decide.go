@@ -34,22 +34,22 @@ func Decide(g *Group, request Request) Decision {
 
 func (t *table) adopt(successor int, basis Basis) Decision {
 	if t.Target != 0 && t.Target != successor {
-		return Decision{Action: Wait, Server: None, Reason: t.Servers[successor].Name + " has already replaced the master"}
+		return Decision{Action: Wait, Server: None, Reason: Reason{Cause: AlreadyReplaced, Server: t.Servers[successor].Name}}
 	}
 	return Decision{Action: Adopt, Server: successor, Basis: basis}
 }
 
 // replace decides for a master that is down or unfit, or that an operator wants replaced.
 func (t *table) replace(unfit bool) Decision {
-	upstream, refusal := t.upstream()
+	upstream, objection := t.upstream()
 	if upstream == Outside && t.mayBeMigrating() {
-		return Decision{Action: Wait, Server: None, NotAdopted: textMayBeMigrating}
+		return Decision{Action: Wait, Server: None, NotAdopted: Objection{cause: sourceMayBeMigrating}}
 	}
 	if upstream != None {
 		return Decision{Action: Adopt, Server: upstream, Basis: Upstream}
 	}
 	d := t.choose(unfit)
-	d.NotAdopted = refusal
+	d.NotAdopted = objection
 	return d
 }
 

@@ -199,7 +199,7 @@ func TestBestCopyIsSelected(t *testing.T) {
 		{"synchronous mode selects no best copy", "wait", func(g *testGroup) {
 			g.Mode = Synchronous
 			g.allReturn(snapshot(900, 90))
-			g.Servers[r1].Candidate.Barred = "it is not a member"
+			g.Servers[r1].Candidate.Barred = bar("it is not a member")
 		}},
 	})
 }
@@ -379,10 +379,10 @@ func TestWaitAndRiskAreExplained(t *testing.T) {
 	g := newGroup()
 	g.allReturn(snapshot(900, 90), noFile)
 	g.stops(r2)
-	require.Equal(t, "master m or r2 may have a better copy than r1", g.decide(t).Reason)
+	require.Equal(t, "master m or r2 may have a better copy than r1", g.decide(t).Reason.String())
 
 	g.after(testWait)
-	risk := g.decide(t).Risk
+	risk := g.decide(t).Risk.String()
 	require.Contains(t, risk, "master m or r2 may have a better copy")
 	require.Contains(t, risk, "lacks at least 100 bytes")
 	require.Contains(t, risk, "90 keys where the master had 100")
@@ -480,7 +480,7 @@ func TestAdoptionAfterAnOutage(t *testing.T) {
 
 	g := newGroup()
 	leaveGroup(g)
-	require.Contains(t, g.decide(t).NotAdopted, "is not a member of this group")
+	require.Contains(t, g.decide(t).NotAdopted.String(), "is not a member of this group")
 }
 
 // Rule: D-13.

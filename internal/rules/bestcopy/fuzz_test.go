@@ -28,7 +28,7 @@ func requireWellFormed(t *testing.T, g *Group, request Request, d Decision) {
 		require.True(t, d.Server > Master || d.Server == Outside && d.Basis == Upstream)
 	case Wait:
 		require.Greater(t, d.Deadline, g.Now)
-		require.True(t, d.Deadline == Forever || d.Server >= Master && d.Reason != "", "a deadline needs a server and a reason")
+		require.True(t, d.Deadline == Forever || d.Server >= Master && d.Reason.Exists(), "a deadline needs a server and a reason")
 	case Promote:
 		requirePromotable(t, g, request, d)
 	}
@@ -92,7 +92,7 @@ func (g *testGroup) randomEvent(r *rand.Rand) {
 		func() { s.Presence = pick(r, Unreported, Unreachable) },
 		func() { s.Info.ReplID2, s.Info.SecondOffset = g.info(other).ReplID, offset },
 		func() { s.Info.Priority = r.IntN(2) },
-		func() { s.Candidate.Barred = "excluded" },
+		func() { s.Candidate.Barred = bar("excluded") },
 		func() { *pick(r, &s.Info.Loading, &s.Info.Syncing, &s.Owner, &s.Promoted, &s.Followed) = true },
 		func() { *pick(r, &s.Disowned, &s.OtherShard, &s.Candidate.Tried, &s.Candidate.Node) = true },
 	)()

@@ -190,9 +190,9 @@ const (
 type Report struct {
 	Copy      Copy
 	Candidate replication.Candidate // with the evidence for its data
-	// Rejection says why it is not an eligible replica, or is "". The best available copy can be
+	// Rejection says why it is not an eligible replica. The best available copy can be
 	// selected despite a rejection.
-	Rejection string
+	Rejection replication.Rejection
 
 	isGuarded bool // it is barred only to protect a healthy master
 }
@@ -204,8 +204,8 @@ type Decision struct {
 	// is promoted at the deadline. Outside stands for Group.Upstream, which may not be queried yet.
 	Server int
 	Basis  Basis
-	// Reason says why the decision is Wait. It is "" if the reports' rejections say it all.
-	Reason   string
+	// Reason says why the decision is Wait. It is zero if the reports' rejections say it all.
+	Reason   Reason
 	Deadline time.Duration // when Wait ends, or Forever
 	// AwaitsMaster says that only the master or an operator ends the wait. The cause is Policy.WaitForMaster,
 	// unless MasterReplies.
@@ -215,14 +215,14 @@ type Decision struct {
 	// Guarded says that a manual failover was refused only to protect a healthy master.
 	Guarded bool
 	// Risk says what a promotion of the best available copy may lose.
-	Risk string
-	// NotAdopted completes a sentence about the server that the master follows.
-	NotAdopted string
+	Risk Risk
+	// NotAdopted says why the server that the master follows is not adopted.
+	NotAdopted Objection
 
-	// Loss completes a sentence about a restarted master that lacks data, or is "".
-	Loss string
-	// Doubt does the same for signs of a loss that do not justify a failover.
-	Doubt string
+	// Loss is what a restarted master lacks.
+	Loss Loss
+	// Doubt has the signs of a loss that do not justify a failover.
+	Doubt Loss
 	// Unfit says that the master counts as down although it responds.
 	Unfit bool
 	// InCycle says that the master was demoted with its data, and follows one of its own replicas.

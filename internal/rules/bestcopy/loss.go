@@ -1,11 +1,6 @@
 package bestcopy
 
-import (
-	"fmt"
-
-	"gosentinel/internal/base/plural"
-	"gosentinel/replication"
-)
+import "gosentinel/replication"
 
 // certainty says how well a loss is established. The zero value is no loss.
 type certainty uint8
@@ -16,16 +11,10 @@ const (
 	proven
 )
 
-// loss is what a restarted master lacks compared with another server.
-type loss struct {
-	certainty certainty
-	text      string // completes a sentence about the master
-}
-
 // lacks compares the copy of a restarted master, held by server k, with that of another server.
 //
 // Rule: D-9.
-func (t *table) lacks(k, other int) loss {
+func (t *table) lacks(k, other int) Loss {
 	own, theirs := t.reports[k].Copy, t.reports[other].Copy
 	// Clients may have written to the master since it started.
 	if k == Master && t.First.RunID == t.Servers[k].Info.RunID {
@@ -34,11 +23,11 @@ func (t *table) lacks(k, other int) loss {
 	otherID := t.Servers[other].Info.ReplID
 	switch {
 	case t.isForeign(other):
-		return loss{}
+		return Loss{}
 	case otherID == t.Servers[k].Info.ReplID && t.segmentOf(otherID) == nil:
-		return loss{} // it has already copied the restarted master
+		return Loss{} // it has already copied the restarted master
 	case own.Keys == 0 && theirs.Keys == 0:
-		return loss{}
+		return Loss{}
 	}
 	if shareOffsets(own, theirs) {
 		return t.lacksByPosition(k, other, own, theirs)
@@ -47,12 +36,12 @@ func (t *table) lacks(k, other int) loss {
 		return t.lacksEverything(other)
 	}
 	if k == Master && t.Servers[other].FellBehind && t.masterIsWhole() {
-		return loss{} // the other server may have more keys only because it has missed their deletion
+		return Loss{} // the other server may have more keys only because it has missed their deletion
 	}
 	return t.mayLack(other, own, theirs)
 }
 
-func (t *table) lacksByPosition(k, other int, own, theirs Copy) loss {
+func (t *table) lacksByPosition(k, other int, own, theirs Copy) Loss {
 	s := &t.Servers[other]
 	// What a server has written since it restarted is not the group's data, unless the master wrote
 	// it between two restarts. A replica shows that even if no Sentinel saw the first of them.
@@ -65,50 +54,46 @@ func (t *table) lacksByPosition(k, other int, own, theirs Copy) loss {
 	own.Extra, theirs.Extra = 0, 0
 	order, _ := Compare(theirs, own)
 	if order <= 0 {
-		return loss{}
+		return Loss{}
 	}
-	text := fmt.Sprintf("restarted %s behind %s", plural.Count(int(theirs.Offset-own.Offset), "byte"), s.Name)
+	found := Loss{certainty: suspected, sign: lowerOffset, doubt: t.doubtAbout(other), other: s.Name, missingBytes: theirs.Offset - own.Offset}
 	if own.Era != theirs.Era {
-		text = "restarted with data from before an earlier restart; " + s.Name + " has newer data"
+		found.sign = earlierEra
 	}
-	doubt := t.doubtAbout(other)
 	switch {
-	case doubt != "":
-		return loss{suspected, text + ", but " + doubt}
+	case found.doubt != noDoubt:
 	case t.keptRunning(other), s.Waited, t.startedEmpty(k, own, theirs):
-		return loss{proven, text}
+		found.certainty = proven
+	default:
+		found.doubt = restartedTogether
 	}
-	return loss{suspected, text + ", but both restarted together, as in a restore from a backup"}
+	return found
 }
 
-func (t *table) lacksEverything(other int) loss {
-	name, keys := t.Servers[other].Name, t.reports[other].Copy.Keys
-	text := fmt.Sprintf("restarted empty; %s has %s", name, plural.Count(int(keys), "key"))
-	if t.Last.Keys > 0 {
-		text = fmt.Sprintf("restarted empty after holding %s; %s has %d", plural.Count(int(t.Last.Keys), "key"), name, keys)
+func (t *table) lacksEverything(other int) Loss {
+	keys := t.reports[other].Copy.Keys
+	if keys == 0 || t.missedFlush(other) {
+		return Loss{}
 	}
-	doubt := t.doubtAbout(other)
-	switch {
-	case keys == 0, t.missedFlush(other):
-		return loss{}
-	case doubt != "":
-		return loss{suspected, text + ", but " + doubt}
+	found := Loss{certainty: proven, sign: emptyStart, doubt: t.doubtAbout(other), other: t.Servers[other].Name, otherKeys: keys, keys: t.Last.Keys}
+	if found.doubt != noDoubt {
+		found.certainty = suspected
 	}
-	return loss{proven, text}
+	return found
 }
 
 // mayLack judges a master that has loaded a file without a replication position. Nothing can prove a loss then.
-func (t *table) mayLack(other int, own, theirs Copy) loss {
+func (t *table) mayLack(other int, own, theirs Copy) Loss {
 	name, upToDate := t.Servers[other].Name, t.wasUpToDate(other)
 	// The saved key count is accurate only within a factor of two.
 	hasShrunk := upToDate || own.Keys < t.lastKeys()/2
 	switch {
 	case own.Keys < theirs.Keys && hasShrunk:
-		return loss{suspected, fmt.Sprintf("restarted without its replication history and with %s; %s has %d", plural.Count(int(own.Keys), "key"), name, theirs.Keys)}
+		return Loss{certainty: suspected, sign: fewerKeys, other: name, otherKeys: theirs.Keys, keys: own.Keys}
 	case upToDate:
-		return loss{possible, fmt.Sprintf("restarted without its replication history; %s has it up to offset %d", name, theirs.Offset)}
+		return Loss{certainty: possible, sign: noHistory, other: name, otherOffset: theirs.Offset}
 	}
-	return loss{}
+	return Loss{}
 }
 
 // startedEmpty reports whether the master found no data when it started. Having no keys does not
@@ -147,31 +132,31 @@ func (t *table) keptRunning(k int) bool {
 	return hasHadLink(s.Info) && fromMaster
 }
 
-// doubtAbout says why a server's copy must not replace a running master, or returns "". An old copy
+// doubtAbout says why a server's copy must not replace a running master. An old copy
 // has the keys that were deleted since, which is worse than an empty start for a cache.
 //
 // Rule: D-9.
-func (t *table) doubtAbout(k int) string {
+func (t *table) doubtAbout(k int) doubt {
 	s, master := &t.Servers[k], &t.Servers[Master]
 	inMemory := t.keptRunning(k) || t.mayHaveUnseenID(k)
 	switch {
 	case inMemory && !t.isStale(k):
-		return ""
+		return noDoubt
 	case inMemory && !s.Persistent && !master.Persistent:
-		return "that copy is outdated, and the group is not known to have persistence"
+		return outdatedCache
 	case inMemory:
 	case t.isVolatile(k):
-		return "only from a file that a full sync left on that server, which has no persistence"
+		return fileWithoutPersistence
 	case s.Waited:
-		return "" // Redis Sentinel would have promoted it, so waiting for the master must not cost its data
+		return noDoubt // Redis Sentinel would have promoted it, so waiting for the master must not cost its data
 	case !s.Persistent:
-		return "only from a file that an old full sync may have left, because that server is not known to save snapshots"
+		return fileOfUnknownAge
 	}
 	knowsLoad := master.Info.ReportsLoad || master.Info.AppendOnly || t.isVolatile(Master)
 	if !knowsLoad {
-		return "those keys may have been deleted, because the master does not report what it has loaded"
+		return loadUnreported
 	}
-	return ""
+	return noDoubt
 }
 
 // isStale reports whether a running server stopped replicating too early to count as current.

@@ -23,10 +23,10 @@ const (
 
 // restart is the result of comparing a restarted master with the other servers.
 type restart struct {
-	loss      string // what the policy treats as a loss
-	doubt     string // what is only reported
-	ahead     []int  // the servers that have what the master has lost
-	comparing bool   // a server that responds has not reported since the restart
+	loss      Loss  // what the policy treats as a loss
+	doubt     Loss  // what is only reported
+	ahead     []int // the servers that have what the master has lost
+	comparing bool  // a server that responds has not reported since the restart
 	accept    bool
 }
 
@@ -56,7 +56,7 @@ func (t *table) checkRestart() restart {
 	}
 	r.ahead = append(r.ahead, t.laterThan(r.ahead)...)
 	mayTurnUp := r.comparing || (absent && inTime)
-	r.accept = r.loss == "" && !mayTurnUp
+	r.accept = !r.loss.Exists() && !mayTurnUp
 	return r
 }
 
@@ -80,19 +80,19 @@ func (t *table) laterThan(ahead []int) []int {
 }
 
 // add takes the result of the comparison with server k.
-func (r *restart) add(k int, found loss, inTime bool, policy LossPolicy) {
+func (r *restart) add(k int, found Loss, inTime bool, policy LossPolicy) {
 	required := proven
 	if policy == FailOverIfPossible {
 		required = possible
 	}
 	switch {
 	case found.certainty >= required && inTime:
-		if r.loss == "" {
-			r.loss = found.text
+		if !r.loss.Exists() {
+			r.loss = found
 		}
 		r.ahead = append(r.ahead, k)
-	case found.certainty >= suspected && r.doubt == "":
-		r.doubt = found.text
+	case found.certainty >= suspected && !r.doubt.Exists():
+		r.doubt = found
 	}
 }
 
@@ -103,7 +103,7 @@ func (t *table) isComparable(k int) bool {
 	switch {
 	case !t.available(k), s.Candidate.InfoAge > t.Now-t.RestartSeen:
 		return false
-	case awaitsSettings && t.doubtAbout(k) != "", s.PersistenceQueried && !t.keptRunning(k):
+	case awaitsSettings && t.doubtAbout(k) != noDoubt, s.PersistenceQueried && !t.keptRunning(k):
 		return false
 	case s.Follows != Master, !s.Info.LinkUp, t.reports[k].Copy.Placed(), !t.History.Known():
 		return true

@@ -28,8 +28,8 @@ func runLosses(t *testing.T, tests []lossCase) {
 				g.OnLoss = policy
 				tc.events(g)
 				d := g.decide(t)
-				require.Equal(t, want.reported, d.Loss != "", "policy %d: loss %q", policy, d.Loss)
-				require.Equal(t, tc.loss == suspectedLoss && !want.reported, d.Doubt != "", "policy %d: doubt %q", policy, d.Doubt)
+				require.Equal(t, want.reported, d.Loss.Exists(), "policy %d: loss %q", policy, d.Loss)
+				require.Equal(t, tc.loss == suspectedLoss && !want.reported, d.Doubt.Exists(), "policy %d: doubt %q", policy, d.Doubt)
 				require.Equal(t, !want.reported, d.Accept, "policy %d", policy)
 				require.Equal(t, want.replaced, d.Unfit, "policy %d", policy)
 				require.Equal(t, want.replaced, d.Action == Promote, "policy %d", policy)

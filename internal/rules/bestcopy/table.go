@@ -40,7 +40,7 @@ func newTable(g *Group, request Request) *table {
 	t.restart = t.checkRestart()
 	for k := range t.reports {
 		r := &t.reports[k]
-		if r.Candidate.Barred == "" {
+		if r.Candidate.Barred == nil {
 			r.Candidate.Barred, r.isGuarded = t.dataBar(k)
 		}
 		r.Rejection = replication.Reject(r.Candidate, t.limits)
@@ -243,24 +243,24 @@ func (t *table) followsOtherMaster(k int) bool {
 	return source > Master && t.serves(source)
 }
 
-// dataBar says why a replica's data excludes it, or returns "". isGuarded says that FORCE would lift that bar.
+// dataBar says why a replica's data excludes it, or returns nil. isGuarded says that FORCE would lift that bar.
 //
 // Rule: D-10, D-13, G-48.
-func (t *table) dataBar(k int) (why string, isGuarded bool) {
+func (t *table) dataBar(k int) (why replication.Bar, isGuarded bool) {
 	s := &t.Servers[k]
 	switch {
 	case k == Master:
 	case t.RefuseForeign && t.hasOtherID(s.Info):
-		return "it holds a different data set", false
+		return otherDataSet, false
 	case t.Mode == Synchronous || t.Force || s.Presence > Unreported:
 	case t.sharesLoss(k) && s.Info.ReplID == t.Servers[Master].Info.ReplID:
-		return "it already replicates from the restarted master", false
+		return copiedLoss, false
 	case t.sharesLoss(k):
-		return "it does not have the data that the restarted master has lost", false
+		return lacksLostData, false
 	case t.guardsMaster() && !t.hasMastersData(k):
-		return "it is not in sync with the master, which is up and would lose its data", true
+		return protectedMaster, true
 	}
-	return "", false
+	return nil, false
 }
 
 // guardsMaster reports whether a manual failover would replace a master that responds and may have keys.
@@ -274,7 +274,7 @@ func (t *table) guardsMaster() bool {
 	case t.available(Master) && s.Info.Empty:
 		return false
 	}
-	return t.restart.loss == ""
+	return !t.restart.loss.Exists()
 }
 
 // hasMastersData reports whether a replica is current and still receives the master's writes.
@@ -341,17 +341,17 @@ func (t *table) mayHaveUnseenID(k int) bool {
 
 // isCurrent reports whether a replica is eligible and known to have the master's data.
 func (t *table) isCurrent(k int) bool {
-	return k != Master && t.reports[k].Rejection == "" && !t.reports[k].Candidate.Unsynced
+	return k != Master && !t.reports[k].Rejection.Applies() && !t.reports[k].Candidate.Unsynced
 }
 
-// excludes returns what prevents a promotion of a replica whatever its copy is worth, or "".
-func (t *table) excludes(c replication.Candidate) string {
+// excludes reports whether something prevents a promotion of a replica whatever its copy is worth.
+func (t *table) excludes(c replication.Candidate) bool {
 	c.Unsynced, c.LinkDown = false, 0
-	return replication.Reject(c, t.limits)
+	return replication.Reject(c, t.limits).Applies()
 }
 
 // isAllowed reports whether nothing but its data can prevent a promotion of a replica.
-func (t *table) isAllowed(k int) bool { return t.excludes(t.Servers[k].Candidate) == "" }
+func (t *table) isAllowed(k int) bool { return !t.excludes(t.Servers[k].Candidate) }
 
 // isPromotable reports whether a server may be promoted if it has the best copy.
 //
@@ -360,7 +360,7 @@ func (t *table) isPromotable(k int) bool {
 	if k == Master {
 		return t.mayRestoreMaster()
 	}
-	if t.excludes(t.reports[k].Candidate) != "" {
+	if t.excludes(t.reports[k].Candidate) {
 		return false
 	}
 	if t.Manual {
@@ -375,7 +375,7 @@ func (t *table) mayRestoreMaster() bool {
 	switch {
 	case t.Mode != Asynchronous:
 		return false
-	case t.Target != 0, t.Promoting, s.Candidate.Barred != "":
+	case t.Target != 0, t.Promoting, s.Candidate.Barred != nil:
 		return false // the request needs a replica
 	case !t.available(Master), s.Info.Role != replication.Replica, s.Info.LinkUp:
 		return false

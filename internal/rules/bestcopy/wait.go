@@ -2,20 +2,11 @@ package bestcopy
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
-	"gosentinel/internal/base/plural"
 	"gosentinel/internal/rules/membership"
 )
-
-// namesShown bounds the servers that one sentence names.
-const namesShown = 4
-
-// TextEstimate explains a choice for which Best has reported an estimate.
-const TextEstimate = "the choice is an estimate, because the copies have no replication position in common"
 
 // waitOrPromote decides when no replica is current and best has the best available copy.
 //
@@ -23,16 +14,16 @@ const TextEstimate = "the choice is an estimate, because the copies have no repl
 func (t *table) waitOrPromote(best int, estimate bool) Decision {
 	s := &t.Servers[best]
 	if t.mustAwaitMaster(best) {
-		reason := s.Name + " may have stopped replicating long before the master failed"
+		reason := Reason{Cause: LinkAgeUnknown, Server: s.Name}
 		return Decision{Action: Wait, Server: best, Basis: BestAvailable, Deadline: Forever, Reason: reason, AwaitsMaster: true}
 	}
 	rivals := t.where(func(k int) bool { return t.isRival(k, best) })
 	awaited := slices.DeleteFunc(slices.Clone(rivals), func(k int) bool { return !t.isWorthAwaiting(k, best) })
 	d := Decision{Action: Wait, Server: best, Basis: BestAvailable, Deadline: t.deadline(best, awaited)}
-	d.Reason = t.names(awaited) + " may have a better copy than " + s.Name
+	d.Reason = Reason{Cause: BetterCopy, Server: s.Name, awaited: t.list(awaited)}
 	if t.Now >= d.Deadline && membership.Preparing(s.Info) {
 		d.Deadline = after(s.Since, t.Policy.Wait)
-		d.Reason = "the append-only file is still being written on " + s.Name
+		d.Reason = Reason{Cause: WritingFile, Server: s.Name}
 	}
 	if t.Now < d.Deadline {
 		return d
@@ -87,7 +78,7 @@ func (t *table) awaitRunningMaster(best int, estimate, unfit bool) Decision {
 	}
 	return Decision{
 		Action: Wait, Server: best, Basis: BestAvailable, AwaitsMaster: true, MasterReplies: true,
-		Reason:     "master " + master.Name + " is running, and no replica is known to have its data",
+		Reason:     Reason{Cause: MasterRunning, Server: master.Name},
 		NeedsForce: !t.Down || t.allLinksTooOld(unfit),
 	}
 }
@@ -113,7 +104,7 @@ func (t *table) awaitRestart(best int, unfit bool) Decision {
 	if t.Servers[Master].Presence == Present {
 		return t.awaitRunningMaster(best, false, unfit)
 	}
-	reason := "every replica fell behind before master " + t.Servers[Master].Name + " failed, and it may restart with its data"
+	reason := Reason{Cause: MasterMayRestart, Server: t.Servers[Master].Name}
 	return Decision{Action: Wait, Server: best, Basis: BestAvailable, Deadline: t.LastServed + t.DownAfter, Reason: reason}
 }
 
@@ -243,41 +234,22 @@ func (t *table) masterIsWhole() bool {
 	return in.Keys >= t.lastKeys()/2
 }
 
-// risk says what a promotion of best may lose, or returns "" if nothing suggests a loss.
-func (t *table) risk(best int, rivals []int, estimate bool) string {
+// risk says what a promotion of best may lose.
+func (t *table) risk(best int, rivals []int, estimate bool) Risk {
 	own := t.reports[best].Copy
-	var facts []string
+	r := Risk{IsEstimate: estimate}
 	if len(rivals) > 0 && t.entry(best).Source != Running {
-		facts = append(facts, t.names(rivals)+" may have a better copy, which a full sync will replace")
+		r.rivals = t.list(rivals)
 	}
 	if t.Manual && t.reports[best].Candidate.Unsynced {
-		facts = append(facts, t.reports[best].Candidate.Evidence.String())
+		r.evidence = t.reports[best].Candidate.Evidence
 	}
 	inLatestEra := t.inLatestEra(own)
 	switch {
 	case inLatestEra && own.Offset < t.Last.Offset:
-		facts = append(facts, fmt.Sprintf("it lacks at least %s of the replication stream, and has %s where the master had %d",
-			plural.Count(int(t.Last.Offset-own.Offset), "byte"), plural.Count(int(own.Keys), "key"), t.Last.Keys))
+		r.missingBytes, r.keys, r.masterKeys = t.Last.Offset-own.Offset, own.Keys, t.Last.Keys
 	case !inLatestEra && own.Keys < t.Last.Keys:
-		facts = append(facts, fmt.Sprintf("it has %s where the master had %d", plural.Count(int(own.Keys), "key"), t.Last.Keys))
+		r.keys, r.masterKeys = own.Keys, t.Last.Keys
 	}
-	if estimate {
-		facts = append(facts, TextEstimate)
-	}
-	return strings.Join(facts, "; ")
-}
-
-func (t *table) names(servers []int) string {
-	var names []string
-	for _, k := range servers[:min(len(servers), namesShown)] {
-		name := t.Servers[k].Name
-		if k == Master {
-			name = "master " + name
-		}
-		names = append(names, name)
-	}
-	if len(servers) > namesShown {
-		names = append(names, plural.Count(len(servers)-namesShown, "other server"))
-	}
-	return strings.Join(names, " or ")
+	return r
 }

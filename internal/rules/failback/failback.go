@@ -13,22 +13,18 @@ type Placement struct {
 	IsPriorityUnknown bool
 }
 
-// Outranks returns the setting by which a replica ranks above another server, or "". An unknown
-// priority counts as equal. It could reverse a result that the zone has decided, which is then not certain.
+// Outranks returns the setting by which a replica ranks above another server, or NoCriterion.
+// An unknown priority counts as equal. It could reverse a result that the zone has decided, which is then not certain.
 //
 // Rule: G-99, SY-28.
-func (p Placement) Outranks(other Placement) (by string, isCertain bool) {
+func (p Placement) Outranks(other Placement) (by replication.Criterion, isCertain bool) {
 	if other.IsPriorityUnknown {
 		other.Priority = p.Priority
 	}
 	own := replication.Candidate{Preference: p.Preference, Priority: p.Priority, Zone: p.Zone}
 	theirs := replication.Candidate{Preference: other.Preference, Priority: other.Priority, Zone: other.Zone}
 	isCertain = !other.IsPriorityUnknown || p.Preference != other.Preference
-	if !replication.Better(own, theirs) {
-		return "", isCertain
-	}
-	by, _ = replication.Advantage(own, theirs)
-	return by, isCertain
+	return replication.WinsBy(own, theirs), isCertain
 }
 
 const (

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/replication"
 )
 
 // Rule: G-99.
@@ -22,7 +24,7 @@ func TestOnlyAHigherRankMovesTheMaster(t *testing.T) {
 		{Placement{Preference: -1, Priority: 100}, Placement{IsPriorityUnknown: true}, true, true},
 	} {
 		by, isCertain := tc.replica.Outranks(tc.master)
-		require.Equal(t, tc.outranks, by != "", "%+v", tc)
+		require.Equal(t, tc.outranks, by != replication.NoCriterion, "%+v", tc)
 		require.Equal(t, tc.isCertain, isCertain, "%+v", tc)
 	}
 }

@@ -42,8 +42,8 @@ type Choice struct {
 	IntactFiles bool
 	// AwaitsFormerMember says that no member has data, so a cold start waits for a server that has left the group.
 	AwaitsFormerMember bool
-	// Bars say why the mode excludes each server, or are "".
-	Bars []string
+	// Bars say why the mode excludes each server, or are nil.
+	Bars []replication.Bar
 	// Advantages say what Server has over each other server, or are "" if the usual ranking decides.
 	Advantages []string
 	// Streaming are the other member replicas that still receive the master's stream, and Trails
@@ -74,7 +74,7 @@ func (r *Record) Decide(servers []Server, request Request) Choice {
 	s := selection{r, request, servers, &a}
 	c := s.choose()
 	c.Assessment = a
-	c.Bars = make([]string, len(servers))
+	c.Bars = make([]replication.Bar, len(servers))
 	c.Advantages = make([]string, len(servers))
 	for k := range servers {
 		if k == c.Server || k == c.Awaited {
@@ -166,7 +166,7 @@ func (s *selection) bestMember() int {
 func (s *selection) qualifies(k int) bool {
 	mayCatchUp := s.Planned && !s.Force
 	if mayCatchUp && k != bestcopy.Master {
-		return s.bar(k) == ""
+		return s.bar(k) == nil
 	}
 	return s.members.Complete(k)
 }
@@ -213,22 +213,38 @@ func (s *selection) isValid(k int) bool {
 // hasFollowers reports whether enough replicas can follow the server's version for writes to resume (SY-15).
 func (s *selection) hasFollowers(k int) bool { return s.Followers(s.servers, k) >= s.Replicas }
 
-// bar says why a replica cannot be promoted whatever its offset is, or returns "".
-func (s *selection) bar(k int) string {
+// bar says why a replica cannot be promoted whatever its offset is, or returns nil.
+func (s *selection) bar(k int) replication.Bar {
 	report := s.members.Of(k)
 	switch {
 	case s.Force, s.WaitIsOver:
-		return ""
+		return nil
 	case s.servers[k].Rejecting:
-		return "it " + Rejecting.Describe()
+		return standingBar(Rejecting)
 	case report == nil:
-		return "it is not a member of the synchronous group"
+		return notMember
 	case report.Standing != Valid && report.Standing != Unreachable:
-		return "it " + report.Standing.Describe()
+		return standingBar(report.Standing)
 	case s.Planned && s.servers[k].StaleFile:
-		return "it is still writing its append-only file after a restart or a full sync"
+		return writingFile
 	case !s.Planned && s.members.Required < 0:
-		return "too few members respond to show that it has every acknowledged write"
+		return tooFewMembers
 	}
-	return ""
+	return nil
 }
+
+// bar is a reason why the mode excludes a replica from promotion.
+type bar string
+
+const (
+	notMember     bar = "it is not a member of the synchronous group"
+	writingFile   bar = "it is still writing its append-only file after a restart or a full sync"
+	tooFewMembers bar = "too few members respond to show that it has every acknowledged write"
+)
+
+func (b bar) String() string { return string(b) }
+
+// standingBar excludes a replica because of its standing.
+type standingBar Standing
+
+func (b standingBar) String() string { return "it " + Standing(b).Describe() }

@@ -57,13 +57,13 @@ func (g *Ranking) standing(k int) status.Standing {
 		s.Verdict = "chosen"
 	case isSelected && g.Basis == bestcopy.BestAvailable:
 		s.Verdict, s.Because = "would be promoted", "it has the best available copy"
-	case isSelected && rejection != "":
+	case isSelected && rejection.Applies():
 		s.Verdict, s.Because = "carried on", "another Sentinel has started to promote it"
 	case isSelected:
 		s.Verdict = "would be promoted"
 		s.By, s.Because = g.whySelected()
-	case rejection != "":
-		s.Verdict, s.Because = "rejected", rejection
+	case rejection.Applies():
+		s.Verdict, s.Because = "rejected", rejection.String()
 	default:
 		s.Verdict = "eligible"
 		if g.Selected >= 0 && g.Basis != bestcopy.BestAvailable {
@@ -79,7 +79,7 @@ func (g *Ranking) whySelected() (by, text string) {
 	var next *RankedReplica
 	for k := range g.Replicas {
 		r := &g.Replicas[k]
-		isAlternative := k != g.Selected && r.Report.Rejection == ""
+		isAlternative := k != g.Selected && !r.Report.Rejection.Applies()
 		if isAlternative && (next == nil || replication.Better(r.Report.Candidate, next.Report.Candidate)) {
 			next = r
 		}

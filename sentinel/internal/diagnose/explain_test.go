@@ -8,6 +8,7 @@ import (
 
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/quorum"
+	"gosentinel/replication"
 	"gosentinel/sentinel/status"
 )
 
@@ -66,7 +67,7 @@ func TestOnlyFiniteHoldsHaveATimeLeft(t *testing.T) {
 // Rule: O-33.
 func TestStandingsBeginWithTheSelectedReplica(t *testing.T) {
 	g := Ranking{Selected: 2, Basis: bestcopy.Current, Replicas: []RankedReplica{
-		{Name: "a", Report: &bestcopy.Report{Rejection: "it is down"}},
+		{Name: "a", Report: &bestcopy.Report{Rejection: replication.Rejection{Cause: replication.RejectedDown}}},
 		{Name: "b", Report: &bestcopy.Report{}, SyncAdvantage: "has more data"},
 		{Name: "c", Report: &bestcopy.Report{}},
 	}}
@@ -75,6 +76,6 @@ func TestStandingsBeginWithTheSelectedReplica(t *testing.T) {
 		lines = append(lines, s.Replica+" "+s.Verdict+": "+s.Because)
 	}
 	require.Equal(t, []string{
-		"c would be promoted: it has more data, b is the next choice", "a rejected: it is down", "b eligible: c has more data",
+		"c would be promoted: it has more data, b is the next choice", "a rejected: down", "b eligible: c has more data",
 	}, lines)
 }

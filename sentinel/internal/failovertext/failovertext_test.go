@@ -31,22 +31,24 @@ func TestDryRun(t *testing.T) {
 }
 
 func TestWait(t *testing.T) {
+	const text = "the append-only file is still being written on r"
+	reason := bestcopy.Reason{Cause: bestcopy.WritingFile, Server: "r"}
 	failing := Master{Name: "m", Error: "NOAUTH", IsErrorReply: true}
 	for _, tc := range []struct {
 		decision bestcopy.Decision
 		master   Master
 		want     string
 	}{
-		{bestcopy.Decision{Action: bestcopy.Promote, Reason: "r"}, Master{}, ""},
-		{bestcopy.Decision{Action: bestcopy.Wait, Reason: "r", Deadline: bestcopy.Forever}, failing, "r"},
-		{bestcopy.Decision{Action: bestcopy.Wait, Reason: "r", Deadline: time.Minute}, Master{}, "r, which is promoted in 59 s"},
-		{bestcopy.Decision{Action: bestcopy.Wait, Reason: "r", Deadline: time.Minute}, failing,
-			"r, which is promoted in 59 s unless you correct the master's error (NOAUTH)"},
+		{bestcopy.Decision{Action: bestcopy.Promote, Reason: reason}, Master{}, ""},
+		{bestcopy.Decision{Action: bestcopy.Wait, Reason: reason, Deadline: bestcopy.Forever}, failing, text},
+		{bestcopy.Decision{Action: bestcopy.Wait, Reason: reason, Deadline: time.Minute}, Master{}, text + ", which is promoted in 59 s"},
+		{bestcopy.Decision{Action: bestcopy.Wait, Reason: reason, Deadline: time.Minute}, failing,
+			text + ", which is promoted in 59 s unless you correct the master's error (NOAUTH)"},
 	} {
 		assert.Equal(t, tc.want, Wait(&tc.decision, tc.master, time.Second))
 	}
-	awaited := bestcopy.Decision{Action: bestcopy.Wait, Reason: "r", AwaitsMaster: true, MasterReplies: true, NeedsForce: true}
-	assert.Regexp(t, `^r\. Correct its error \(NOAUTH\), or accept .*failover m --force`, Wait(&awaited, failing, 0))
+	awaited := bestcopy.Decision{Action: bestcopy.Wait, Reason: reason, AwaitsMaster: true, MasterReplies: true, NeedsForce: true}
+	assert.Regexp(t, `^`+text+`\. Correct its error \(NOAUTH\), or accept .*failover m --force`, Wait(&awaited, failing, 0))
 }
 
 func TestFailback(t *testing.T) {

@@ -28,11 +28,11 @@ func Wait(d *bestcopy.Decision, m Master, now time.Duration) string {
 		if d.NeedsForce {
 			args = append(args, "--force")
 		}
-		return d.Reason + ". " + stepForAwaitedMaster(d, m) + ", or accept the loss of its newer writes with " + advice.Gosentinel(args...)
+		return d.Reason.String() + ". " + stepForAwaitedMaster(d, m) + ", or accept the loss of its newer writes with " + advice.Gosentinel(args...)
 	case d.Deadline == bestcopy.Forever:
-		return d.Reason
+		return d.Reason.String()
 	}
-	text := d.Reason + ", which is promoted in " + status.Lasting(d.Deadline-now)
+	text := d.Reason.String() + ", which is promoted in " + status.Lasting(d.Deadline-now)
 	if m.IsErrorReply {
 		text += " unless you correct the master's error (" + m.Error + ")"
 	}
