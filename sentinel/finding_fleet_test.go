@@ -107,7 +107,7 @@ func TestOnlyALastingPauseIsAFinding(t *testing.T) {
 					w.up(6379, pubsub)
 				}
 			}
-			if m.link.pause.probedOn != 0 {
+			if m.link.pause.ProbedOn() != 0 {
 				w.c.pauseProbeReply(m.link)
 			}
 			m.link.pub.lastMessageAt = w.now.Mono

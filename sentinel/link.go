@@ -7,6 +7,7 @@ import (
 	"gosentinel/internal/base/invariant"
 	"gosentinel/internal/rules/reach"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/clientpause"
 	"gosentinel/sentinel/internal/connerr"
 	"gosentinel/sentinel/internal/names"
 	"gosentinel/sentinel/internal/problems"
@@ -94,10 +95,8 @@ type link struct {
 	reach         reach.Watch // evidence for unreachable-after
 	acksCheckedOn LinkID      // the last command connection that has had a CheckAcks
 
-	pause          pauseCheck
-	hellosResumeAt time.Duration // no hello is sent before, because the server was paused (B-412)
-	pausedSince    time.Duration // when PUBLISH was first blocked since its last reply; 0 = not blocked
-	shutdown       shutdownWait
+	pause    clientpause.Watch
+	shutdown shutdownWait
 
 	cachedDownAfter time.Duration // caches downAfter; 0 = must be recomputed
 	sdownUsers      int           // how many users are SDOWN

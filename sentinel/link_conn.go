@@ -233,7 +233,7 @@ func (c *Core) helloFromLink(in Hello) {
 		return
 	}
 	isReply := in.Failed || in.Payload == nil
-	if isReply && cn.id == cn.link.pause.probedOn {
+	if isReply && cn.id == LinkID(cn.link.pause.ProbedOn()) {
 		c.pauseProbeReply(cn.link)
 		return
 	}

@@ -1,11 +1,11 @@
 package sentinel
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/clientpause"
 	"gosentinel/sentinel/internal/diagnose"
 )
 
@@ -17,25 +17,6 @@ import (
 // shutdown, which link_shutdown.go handles.
 //
 // Rule: B-412.
-
-const (
-	// publishTimeout is when a PUBLISH is overdue. With the grace time after the probe, it leaves more than half of
-	// preparationTime for a new connection.
-	publishTimeout = 150 * time.Millisecond
-	// unprobedTimeout replaces it without a Pub/Sub connection, where the new command connection is the probe.
-	unprobedTimeout = 2 * time.Second
-	// helloSuspension is how long a paused server gets no hello. Not every server reports a pause, so the
-	// next hello is the only test for its end, and each failed test costs a connection.
-	helloSuspension = 10 * time.Second
-)
-
-// pauseCheck follows one overdue PUBLISH. The zero value is none.
-type pauseCheck struct {
-	publish     Tag           // the PUBLISH for which a probe was sent
-	probedOn    LinkID        // the connection on which its reply is outstanding; 0 = none
-	respondedAt time.Duration // when the server replied to the probe; 0 = it has not
-	postponedAt time.Duration // when a probe last had to wait for the disk
-}
 
 func (k sendKind) blockedByPause() bool { return k == sendHello || k == sendBarrierTest }
 
@@ -61,32 +42,21 @@ func (c *Core) watchPublish(l *link) {
 	}
 }
 
-// hasProbed reports whether a probe for publish has had a reply, or can still get one.
-func (l *link) hasProbed(publish *pending) bool {
-	lost := l.pause.respondedAt == 0 && l.pause.probedOn != l.pub.id
-	return l.pause.publish == publish.tag && !lost
+// describePublish returns the facts that package clientpause needs about a pending PUBLISH on l.
+func (l *link) describePublish(publish *pending) clientpause.Publish {
+	return clientpause.Publish{
+		Tag: uint64(publish.tag), SentAt: publish.sentAt, DownAfter: l.downAfter(), RTT: l.rtt,
+		HasPubSub: l.hasPubSub, PubSub: clientpause.Conn(l.pub.id), IsPubSubUp: l.pub.state == connUp,
+	}
 }
 
 // pauseCheckDue is when checkPause has work to do.
 func (l *link) pauseCheckDue() time.Duration {
 	publish := l.pendingPublish()
-	if publish != nil && !l.hasPubSub {
-		return max(publish.sentAt, l.pause.postponedAt) + min(unprobedTimeout, l.downAfter()/4) + l.rtt
-	}
-	if publish == nil || l.pub.state != connUp {
+	if publish == nil {
 		return farAway
 	}
-	// The whole check takes at most a third of down-after, so a pause causes no SDOWN.
-	timeout := min(publishTimeout, l.downAfter()/4)
-	if !l.hasProbed(publish) {
-		return max(publish.sentAt, l.pause.postponedAt) + timeout + l.rtt
-	}
-	if l.pause.respondedAt == 0 {
-		return farAway
-	}
-	// A server that has stalled replies on both connections, in either order.
-	grace := timeout / 3
-	return l.pause.respondedAt + grace
+	return l.pause.Due(l.describePublish(publish))
 }
 
 // checkPause handles an overdue PUBLISH. It first probes on the Pub/Sub connection, and replaces the command connection
@@ -95,29 +65,28 @@ func (c *Core) checkPause(l *link) {
 	if c.now.Mono < l.pauseCheckDue() {
 		return
 	}
-	publish := l.pendingPublish()
-	if l.hasPubSub && l.hasProbed(publish) {
+	publish := l.describePublish(l.pendingPublish())
+	if l.pause.HasProbed(publish) {
 		c.replacePausedConnection(l)
 		return
 	}
 	// A hello waits for this Sentinel's disk, so the server may not have received it yet.
 	if c.seq > c.durableSeq {
-		l.pause = pauseCheck{postponedAt: c.now.Mono}
+		l.pause.Postpone(c.now.Mono)
 		return
 	}
 	if !l.hasPubSub {
 		c.replacePausedConnection(l)
 		return
 	}
-	l.pause = pauseCheck{publish: publish.tag, probedOn: l.pub.id}
+	l.pause.RecordProbe(publish)
 	// A repeated SUBSCRIBE changes nothing.
 	c.emitNow(&Send{Link: l.pub.id, Cmds: [][]string{{l.commandName("SUBSCRIBE"), helloChannel}}})
 }
 
 // pauseProbeReply handles the reply to the probe. An error, such as BUSY, leaves the subscription intact.
 func (c *Core) pauseProbeReply(l *link) {
-	l.pause.probedOn = 0
-	l.pause.respondedAt = c.now.Mono
+	l.pause.RecordProbeReply(c.now.Mono)
 	c.touch(l)
 }
 
@@ -125,17 +94,9 @@ func (c *Core) pauseProbeReply(l *link) {
 // behind the PUBLISH, and repeats those that an operator is waiting for.
 func (c *Core) replacePausedConnection(l *link) {
 	i := l.users[0]
-	symptom := "responds but blocks PUBLISH"
-	if !l.hasPubSub {
-		symptom = "has not replied to PUBLISH"
-	}
-	c.logLine(event.LevelNotice, fmt.Sprintf("%s %s, as during CLIENT PAUSE WRITE: reconnecting, and suspending hellos to it for %d s",
-		i.describe(c), symptom, helloSuspension/time.Second))
+	c.logLine(event.LevelNotice, clientpause.LogLine(i.describe(c), l.hasPubSub))
 	discarded := slices.Clone(l.cmd.pending.all())
-	if !c.isPauseCurrent(l) {
-		l.pausedSince = c.now.Mono
-	}
-	l.hellosResumeAt = c.now.Mono + helloSuspension
+	l.pause.RecordBlocked(c.now.Mono)
 	c.replaceCommandConn(l)
 	c.touch(&i.of.node)
 	if l.cmd.state == connClosed {
@@ -152,17 +113,9 @@ func (c *Core) replacePausedConnection(l *link) {
 	}
 }
 
-// isPauseCurrent reports whether a PUBLISH was found blocked so recently that the pause may still last. Only hellos
-// reveal a pause, and they are suspended after each detection, so the evidence counts for twice that suspension.
-func (c *Core) isPauseCurrent(l *link) bool {
-	return l.pausedSince != 0 && c.now.Mono < l.hellosResumeAt+helloSuspension
-}
-
 // hasPausedWrites reports a lasting CLIENT PAUSE on the master, whether or not any client is waiting.
 //
 // Rule: O-151.
 func (c *Core) hasPausedWrites(m *master) bool {
-	l := m.link
-	lastBlockedAt := l.hellosResumeAt - helloSuspension
-	return !m.sdown && c.isPauseCurrent(l) && lastBlockedAt-l.pausedSince >= diagnose.ForgottenPause
+	return !m.sdown && m.link.pause.HasLasted(c.now.Mono, diagnose.ForgottenPause)
 }

@@ -206,7 +206,7 @@ func (c *Core) handleAnswer(in *Answer) {
 		c.admission.freeRoom()
 	}
 	if p.kind.blockedByPause() && cn.link.watchesPause() {
-		cn.link.pausedSince = 0
+		cn.link.pause.RecordPublishReply()
 		c.touch(cn.link) // cancels the deadline of the pause check
 	}
 	c.watchPublish(cn.link)
