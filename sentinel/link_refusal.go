@@ -1,6 +1,10 @@
 package sentinel
 
-import "time"
+import (
+	"time"
+
+	"gosentinel/sentinel/internal/pacing"
+)
 
 // If a server process has ended but its host is up, the host refuses each connection immediately. refused-after uses
 // that to mark a master SDOWN without waiting for down-after, which must allow for a slow server. An unreachable host,
@@ -13,12 +17,6 @@ const (
 	minRefusedAfter = 50 * time.Millisecond
 	// minRefusals is how many consecutive attempts must be refused before refusals count as evidence.
 	minRefusals = 3
-	// rapidRedialWindow is for how long a refusing master is redialled rapidly. Then the limit is ten dials a second.
-	rapidRedialWindow = 2 * time.Second
-	// awaitedRedial is how often a master is dialled while a failover waits for it (D-8).
-	awaitedRedial = 100 * time.Millisecond
-	// interruptedRedial is the least time between two connections that a synchronous master closes.
-	interruptedRedial = 20 * time.Millisecond
 	// watchGapPerMaster limits the dials for returning masters to 5,000 a second if all fail together.
 	watchGapPerMaster = 200 * time.Microsecond
 )
@@ -49,38 +47,19 @@ func (m *master) refusedDownTime() time.Duration {
 	return m.link.refusedSince + m.refusedAfter
 }
 
-// redialGap returns the interval between attempts to open cn, normally a ping period. A master is redialled sooner to
-// detect in time that its process has ended, or that it has restarted without its data, before its replicas copy the
-// empty data set.
+// redialGap returns the interval between attempts to open cn. That is a ping period, except for the command connection
+// of a master, whose exit or restart must be noticed sooner.
 //
 // Rule: B-111, G-43, G-52.
 func (c *Core) redialGap(cn *conn) time.Duration {
-	l, usual := cn.link, c.params.PingPeriod
-	m := l.users[0].of
-	if l.users[0].kind != kindMaster || cn.pubsub || m.sdown && !m.copies.waiting {
-		return usual
+	l, m := cn.link, cn.link.users[0].of
+	if l.users[0].kind != kindMaster || cn.pubsub {
+		return c.params.PingPeriod
 	}
-	// Every Sentinel must see an awaited master return before any of them promotes a worse copy.
-	if m.sdown {
-		return min(usual, max(awaitedRedial, l.watchGap))
-	}
-	// Turning the mode on closes the connection (SY-17). A crash soon after must not be noticed late.
-	if m.wantsSync() && l.interruptedAt > cn.dialedAt {
-		return min(usual, interruptedRedial)
-	}
-	// An exiting process may still accept a connection and close it, so a recent reply also justifies rapid attempts.
-	if l.refusals == 0 && c.now.Mono-l.lastOK > rapidRedialWindow {
-		return usual
-	}
-	gap := usual
-	if m.refusedAfter > 0 {
-		gap = max(m.refusedAfter/10, 10*time.Millisecond)
-	}
-	if m.actsOnLoss() {
-		gap = min(gap, max(20*time.Millisecond, l.watchGap))
-	}
-	if l.refusals > 0 && c.now.Mono-l.refusedSince > rapidRedialWindow {
-		gap = max(gap, 100*time.Millisecond)
-	}
-	return min(gap, usual)
+	return pacing.Redial{
+		IsDown: m.sdown, IsAwaited: m.copies.waiting, ActsOnLoss: m.actsOnLoss(),
+		IsSyncInterrupted: m.wantsSync() && l.interruptedAt > cn.dialedAt,
+		IsRefusing:        l.refusals > 0, RefusingFor: c.now.Mono - l.refusedSince, SinceReply: c.now.Mono - l.lastOK,
+		RefusedAfter: m.refusedAfter, WatchGap: l.watchGap,
+	}.Gap(c.params.PingPeriod)
 }

@@ -1,4 +1,5 @@
-// Package pacing computes when periodic commands are sent, and how long a connection attempt may take.
+// Package pacing computes when periodic commands are sent, how long a connection attempt may take, and when
+// it is repeated.
 //
 // Thousands of instances that were connected at the same time would otherwise all be polled at the same moment.
 // [Phase] spreads them over the period, and [Align] regroups them in small batches, so that the process does not
