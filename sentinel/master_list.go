@@ -14,6 +14,7 @@ import (
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/hello"
 	"gosentinel/sentinel/internal/pacing"
+	"gosentinel/sentinel/internal/peermsg"
 )
 
 // addMaster starts to monitor a master. sh is nil unless the master is a shard of a cluster.
@@ -150,7 +151,7 @@ func (c *Core) newPeer(m *master, addr replication.Addr, runID string) *peer {
 	p.peer = p
 	p.name, p.runID = runID, runID
 	c.joinPeerLink(p)
-	p.isEstablished = p.link.proof == proofConfirmed || p.link.proof == proofUnavailable
+	p.isEstablished = p.link.proof == peermsg.ProofConfirmed || p.link.proof == peermsg.ProofUnavailable
 	m.peers = append(m.peers, p)
 	// The new peer may know further Sentinels, so discovery is incomplete until it has listed them (E-18).
 	m.discovery.reopen()

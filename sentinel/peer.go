@@ -10,6 +10,7 @@ import (
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/hello"
+	"gosentinel/sentinel/internal/peermsg"
 )
 
 // findOrAddPeer returns the peer that sent h, after adding or moving it if necessary. It returns nil if the sender is
@@ -176,7 +177,7 @@ func (c *Core) movePeer(m *master, p *peer, addr replication.Addr) {
 	p.link.addressAnnouncedAt = c.now.Mono
 	// The identity and the reply times of the process at the old address do not apply to the new one.
 	if isNewAddress {
-		p.link.proof, p.link.identified = proofNone, false
+		p.link.proof, p.link.identified = peermsg.ProofNone, false
 		c.reconnectLink(p.link)
 		c.restartClocks(p.link)
 	}

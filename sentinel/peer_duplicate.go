@@ -4,11 +4,11 @@ import (
 	"slices"
 	"time"
 
-	"gosentinel/conf"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/hello"
+	"gosentinel/sentinel/internal/peermsg"
 )
 
 // A peer entry with this Sentinel's own address raises the majority but can never vote.
@@ -27,7 +27,7 @@ import (
 // Rule: B-436.
 func (c *Core) removeDuplicates(l *link) {
 	quiet := 2 * c.params.PublishPeriod // a running Sentinel would have sent two hellos
-	isAlive := l.proof == proofConfirmed || l.seenAt != never
+	isAlive := l.proof == peermsg.ProofConfirmed || l.seenAt != never
 	isTooEarly := c.tilt || c.now.Mono-l.knownAt < quiet // during TILT, elapsed time is no evidence
 	if isAlive || isTooEarly || !c.isOwnAddress(l) {
 		return
@@ -95,12 +95,4 @@ func (c *Core) helloReply(in Request) resp.Value {
 		return resp.Status(c.myID)
 	}
 	return resp.Int(1)
-}
-
-// runIDInReply returns the run ID that v contains, or "".
-func runIDInReply(v resp.Value) string {
-	if v.Kind == resp.Error || !conf.ValidRunID(v.Str) {
-		return ""
-	}
-	return v.Str
 }

@@ -231,10 +231,10 @@ var defects = []defect{
 		{"sentinel/durable_stall.go", "Silent: !c.disk.Failing", "Silent: false"},
 	}},
 	{name: "a hello's word is taken for who answers", rule: "I-13", edits: []edit{
-		{"sentinel/peer_identity.go", "		return proofConfirmed\n	}\n	return proofRefuted", "		return proofConfirmed\n	}\n	return proofConfirmed"},
+		{"sentinel/internal/peermsg/identity.go", "		return ProofConfirmed\n	}\n	return ProofRefuted", "		return ProofConfirmed\n	}\n	return ProofConfirmed"},
 	}},
 	{name: "a peer with a refuted identity stops counting as a voter", transcript: "hello-forged.txt", shows: `BROKEN .* I-13: .*`, edits: []edit{
-		{"sentinel/peer_identity.go", "return p.link.proof != proofRefuted || p.isEstablished", "return p.link.proof != proofRefuted"},
+		{"sentinel/peer_identity.go", "return p.link.proof != peermsg.ProofRefuted || p.isEstablished", "return p.link.proof != peermsg.ProofRefuted"},
 	}},
 	{name: "any replica that was moved counts as left behind", transcript: "fix-slave-config.txt", shows: `s1 \+3\d\.\d+s \+fix-slave-config`, edits: []edit{
 		{"sentinel/failover_stray.go", "if r.joinedAt != never && !r.restartedWithOtherSource() {\n\t\treturn false", "if r.joinedAt != never && !r.restartedWithOtherSource() {\n\t\treturn true"},
