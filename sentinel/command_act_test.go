@@ -31,7 +31,7 @@ func TestMonitor(t *testing.T) {
 	require.Equal(t, 30*time.Second, m.DownAfter)
 	require.Equal(t, 180*time.Second, m.FailoverTimeout)
 	require.Equal(t, 1, m.ParallelSyncs)
-	require.Equal(t, r.now.Mono, r.c.byName["mm"].discoverySince)
+	require.Equal(t, r.now.Mono, r.c.byName["mm"].discovery.Since)
 	require.Equal(t, "+OK", r.line("sentinel", "monitor", "m0", "127.1", "0", "1"), "port 0 and short forms are accepted")
 	require.Equal(t, "127.0.0.1", valueOf(t, r.ask("sentinel", "master", "m0"), "ip"))
 	require.Equal(t, "+OK", r.line("sentinel", "monitor", "m6", "::102:304", "0", "1"))

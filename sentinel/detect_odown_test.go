@@ -117,7 +117,7 @@ func TestOnlyValidOpinionsCount(t *testing.T) {
 // Rule: B-320, B-323, B-324.
 func TestOpinionsExpire(t *testing.T) {
 	w := quorumOf3(t)
-	w.c.masters[0].discoverySince = never
+	w.c.masters[0].discovery.Since = never
 	w.loseMaster()
 	m := w.c.masters[0]
 	w.reply(26379, "SENTINEL", answer(1, "*", 0))
@@ -167,7 +167,7 @@ func TestNewPeerLinkIsUsedImmediately(t *testing.T) {
 // not. Rule: E-4, B-1203.
 func TestQueryUsesTheAddressThatThePeerKnows(t *testing.T) {
 	w := quorumOf3(t)
-	w.c.masters[0].discoverySince = never
+	w.c.masters[0].discovery.Since = never
 	m := w.c.masters[0]
 	p := m.peers[0]
 	w.c.receiveHello(fmt.Appendf(nil, "10.0.0.3,26379,%s,0,mm,10.0.0.77,6379,0", p.runID), nil, false)
@@ -218,7 +218,7 @@ func TestLeadershipIsCheckedAgain(t *testing.T) {
 	lead := func() (*wires, *master) {
 		w := quorumOf3(t)
 		m := w.c.masters[0]
-		m.discoverySince = never
+		m.discovery.Since = never
 		w.loseMaster()
 		w.reply(26379, "SENTINEL", answer(1, "*", 0))
 		w.c.durableSeq = w.c.seq

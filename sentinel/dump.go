@@ -74,7 +74,7 @@ func (d dumper) master(m *master) {
 	d.line(2, "epochs config=%d leader=%d vote=%q cast=%s heard=%s",
 		m.configEpoch, m.ballot.Epoch, m.ballot.Vote, formatMono(m.ballot.CastAt()), formatMono(m.ballot.HeardAt()))
 	d.line(2, "odown %t since=%s rebooted=%t,%s born=%s switched=%s by %q",
-		m.odown, formatMono(m.odownSince), m.rebooted, formatMono(m.rebootedAt), formatMono(m.discoverySince), formatMono(m.switched.at), m.switched.by)
+		m.odown, formatMono(m.odownSince), m.rebooted, formatMono(m.rebootedAt), formatMono(m.discovery.Since), formatMono(m.switched.at), m.switched.by)
 	e := &m.election
 	d.line(2, "election attempts=%d last=%s lost=%d pause=%s failed=%q start=%s",
 		e.attempts, formatMono(e.lastAttempt), e.lost, formatMono(e.pauseUntil), sortedKeys(e.failed), formatMono(e.startAt))

@@ -98,7 +98,7 @@ func TestLoad(t *testing.T) {
 		require.EqualValues(t, 12, r.c.epoch)
 		require.EqualValues(t, 7, m.configEpoch)
 		require.EqualValues(t, 11, m.ballot.Epoch)
-		require.Equal(t, never, m.discoverySince, "its peers are known")
+		require.Equal(t, never, m.discovery.Since, "its peers are known")
 		standing := r.c.voteStanding(m)
 		require.Equal(t, r.now.Mono+2*time.Second, m.ballot.LockEnd(standing), "the vote of epoch 11 is unfinished")
 	})
@@ -126,7 +126,7 @@ func TestLoad(t *testing.T) {
 		st := loaded()
 		st.Masters[0].Sentinels = nil
 		r := newRig(t, st)
-		require.Equal(t, r.now.Mono, r.c.byName["mm"].discoverySince, "they have to be discovered first")
+		require.Equal(t, r.now.Mono, r.c.byName["mm"].discovery.Since, "they have to be discovered first")
 	})
 	t.Run("lines that count once or not at all", func(t *testing.T) {
 		st := loaded()

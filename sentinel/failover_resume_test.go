@@ -75,7 +75,7 @@ func TestAForeignReplicaIsNotChosenInHaste(t *testing.T) {
 	for _, answers := range []bool{true, false} {
 		w := newWires(t, down(around(watched("mm", "10.0.0.1", 6379, 1), 2, 0), time.Second))
 		m := w.c.masters[0]
-		m.discoverySince = never
+		m.discovery.Since = never
 		w.pass(tickPeriod)
 		for _, port := range []int{6379, 7000, 7001} {
 			w.up(port, false)

@@ -22,7 +22,7 @@ const replicaOf1 = "role:slave\r\nmaster_host:10.0.0.1\r\nmaster_port:6379\r\nma
 func alone(t *testing.T, replicas int) *wires {
 	t.Helper()
 	w := newWires(t, down(around(watched("mm", "10.0.0.1", 6379, 1), replicas, 0), time.Second))
-	w.c.masters[0].discoverySince = never
+	w.c.masters[0].discovery.Since = never
 	w.pass(tickPeriod)
 	ports := []int{6379}
 	for i := range replicas {

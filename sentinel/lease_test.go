@@ -76,9 +76,9 @@ func TestWhenALeaseIsGranted(t *testing.T) {
 	r.advance(50 * time.Millisecond)
 	granted(0, "down")
 	r.line("sentinel", "set", "mm", "down-after-milliseconds", "60000")
-	m.discoverySince = r.now.Mono
+	m.discovery.Since = r.now.Mono
 	granted(0, "young")
-	m.discoverySince = never
+	m.discovery.Since = never
 	r.c.touch(&m.node)
 	r.line("sentinel", "set", "mm", "quorum", "4") // it knows two others: it has forgotten some
 	granted(0, "young")

@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/rules/health"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/census"
 	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/hello"
 	"gosentinel/sentinel/internal/outage"
@@ -44,7 +45,7 @@ type master struct {
 	rebootState
 
 	odownState
-	discovery
+	discovery census.Discovery
 
 	queuedForElection bool // it is in Core.admission
 

@@ -61,7 +61,7 @@ func (c *Core) newMaster(name string, addr replication.Addr, options conf.Option
 	m.node.m = m
 	m.findings.next = c.now.Mono + findingsPeriod + pacing.Phase(findingsPeriod, uint64(len(c.masters))) // spreads the checks of many masters
 	m.election.reset()
-	m.discovery.reset(c.now.Mono)
+	m.discovery.Reset(c.now.Mono)
 	return m
 }
 
@@ -105,7 +105,7 @@ func (c *Core) loadMaster(f *conf.Master, sh *shard) error {
 		// A saved peer always counts as a voter. Otherwise a forged hello could lower the majority (E-6).
 		c.newPeer(m, addr, p.RunID).markAsVoter()
 		// The saved peers already define the majority, so elections need not wait for discovery (W-35).
-		m.discovery.skip()
+		m.discovery.Skip()
 	}
 	return nil
 }
@@ -154,7 +154,7 @@ func (c *Core) newPeer(m *master, addr replication.Addr, runID string) *peer {
 	p.isEstablished = p.link.proof == peermsg.ProofConfirmed || p.link.proof == peermsg.ProofUnavailable
 	m.peers = append(m.peers, p)
 	// The new peer may know further Sentinels, so discovery is incomplete until it has listed them (E-18).
-	m.discovery.reopen()
+	m.discovery.Reopen()
 	m.invalidateSaved()
 	c.bindName(&p.instance)
 	c.touch(&p.instance)
@@ -225,7 +225,7 @@ func (c *Core) resetMaster(m *master) {
 	m.election.reset()
 	c.clearAttempt(m)
 	m.forgetReportedRole(c.now.Mono)
-	m.discovery.reset(c.now.Mono)
+	m.discovery.Reset(c.now.Mono)
 	m.invalidateSaved()
 	c.closeLink(m.link)
 	c.restartClocks(m.link)

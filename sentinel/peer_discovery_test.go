@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/internal/census"
 	"gosentinel/sentinel/internal/refusal"
 )
 
@@ -78,9 +79,9 @@ func TestDiscoveryIsClosedWhenAllHaveToldWhomTheyKnow(t *testing.T) {
 			}
 			_, why := r.c.takeCensus(m)
 			require.Equal(t, tc.why, refusal.Text(why))
-			want := m.discoverySince + 3*r.c.params.PublishPeriod
+			want := m.discovery.Since + 3*r.c.params.PublishPeriod
 			if tc.why == "" {
-				want = m.closedAt + discoverySettleTime
+				want = m.discovery.ClosedAt + census.SettleTime
 			}
 			require.Equal(t, want, r.c.discoveryEnd(m))
 		})
@@ -106,7 +107,7 @@ func TestListsEndWithTheirConnection(t *testing.T) {
 	r := newRig(t, watched("mm", "10.0.0.1", 6379, 2))
 	m := r.c.byName["mm"]
 	asked := 0
-	for range maxListRequests + 1 {
+	for range census.MaxListRequests + 1 {
 		r.meet(0, peerList(testID))
 		p := m.peers[0]
 		if p.hasDiscoveryList() {
@@ -114,8 +115,8 @@ func TestListsEndWithTheirConnection(t *testing.T) {
 		}
 		r.step(LinkDown{Link: p.link.cmd.id})
 		require.False(t, p.hasDiscoveryList())
-		require.Equal(t, never, m.closedAt)
+		require.Equal(t, never, m.discovery.ClosedAt)
 		r.wait(time.Second + time.Millisecond)
 	}
-	require.Equal(t, maxListRequests, asked)
+	require.Equal(t, census.MaxListRequests, asked)
 }

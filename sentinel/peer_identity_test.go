@@ -23,7 +23,7 @@ func met(t *testing.T, known bool) *wires {
 		w.take(w.do("PUBLISH", helloChannel, helloOf(k, 0, "10.0.0.1,6379", 0)))
 	}
 	w.pass(tickPeriod)
-	w.c.masters[0].discoverySince = never
+	w.c.masters[0].discovery.Since = never
 	for _, port := range []int{6379, 7000} {
 		w.up(port, false)
 		w.up(port, true)
