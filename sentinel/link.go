@@ -73,7 +73,7 @@ type link struct {
 	lastValidReply    time.Duration   // like lastOK, but restartClocks leaves it; 0 = no valid reply yet
 	rtt               time.Duration   // smoothed; 0 = not known
 	pingOffset        time.Duration   // how much earlier than its period the next PING is sent
-	pingError         string          // describes the last reply to PING, if an operator must correct its cause
+	isMisconf         bool            // the last PING reply was MISCONF: the server cannot write to its disk
 	lacksPong         bool            // the last PING reply was not PONG
 	needsAuth         bool            // the last PING reply was NOAUTH
 	hasLocalDialError bool            // a local error prevented the last connection attempt

@@ -3,7 +3,6 @@ package sentinel
 import (
 	"cmp"
 	"fmt"
-	"strings"
 	"time"
 
 	"gosentinel/internal/wire/resp"
@@ -68,7 +67,7 @@ func (c *Core) logReplyProblems(cn *conn, k sendKind, v *resp.Value) {
 	cn.hasReplied, cn.earlyEnds = true, 0
 	if v.Kind != resp.Error {
 		if len(l.openProblems) > 0 {
-			isPong := k == sendPing && v.Kind == resp.Simple && strings.HasPrefix(v.Str, "PONG")
+			isPong := k == sendPing && v.Kind == resp.Simple && connerr.ClassifyPing(v.Str) == connerr.PingPong
 			c.logProblem(l, connerr.NoteSuccess(l.openProblems, c.now.Mono, cn.topic(), k.command(), isPong)...)
 		}
 		return

@@ -1,7 +1,6 @@
 package sentinel
 
 import (
-	"strings"
 	"time"
 
 	"gosentinel/internal/wire/resp"
@@ -127,24 +126,23 @@ func (c *Core) handlePingReply(l *link, v resp.Value) {
 	if v.Kind != resp.Simple && v.Kind != resp.Error {
 		return
 	}
-	pong := strings.HasPrefix(v.Str, "PONG")
+	reply := connerr.ClassifyPing(v.Str)
+	pong := reply == connerr.PingPong
 	// The instance has just recovered. Its role may have changed while it replied with errors.
 	if pong && l.lacksPong {
 		for _, i := range l.users {
 			c.requestInfoNow(i)
 		}
 	}
-	l.lacksPong, l.pingError = !pong, ""
-	if denied := strings.HasPrefix(v.Str, "NOAUTH"); denied != l.needsAuth {
+	l.lacksPong, l.isMisconf = !pong, reply == connerr.PingMisconf
+	if denied := reply == connerr.PingNoAuth; denied != l.needsAuth {
 		l.needsAuth = denied
 		c.touch(l)
 	}
-	switch {
-	case pong || strings.HasPrefix(v.Str, "LOADING") || strings.HasPrefix(v.Str, "MASTERDOWN"):
+	switch reply {
+	case connerr.PingPong, connerr.PingNotReady:
 		c.noteAlive(l, pong)
-	case strings.HasPrefix(v.Str, "MISCONF"):
-		l.pingError = "MISCONF, because it cannot write to its disk"
-	case strings.HasPrefix(v.Str, "BUSY"): // a long script makes a server appear down
+	case connerr.PingBusy: // a long script makes a server appear down
 		c.killBusyScript(l)
 	}
 }

@@ -173,9 +173,7 @@ func (c *Core) syncFailoverBlocked(m *master) diagnose.SyncWait {
 	}
 	m.eachServer(func(i *instance) {
 		server := diagnose.SyncServer{Address: c.replicaName(i.addr), Info: &i.info, InfoText: i.infoText}
-		if i.connected() {
-			server.PingError = i.link.pingError
-		}
+		server.IsMisconf = i.connected() && i.link.isMisconf
 		f.Servers = append(f.Servers, server)
 	})
 	if awaited := d.server(d.sync.Awaited); awaited != nil && awaited.replica != nil {

@@ -39,8 +39,8 @@ type SyncServer struct {
 	Address  string
 	Info     *replication.Info
 	InfoText string
-	// PingError is the error with which it replies to PING on a working connection, or "".
-	PingError string
+	// IsMisconf says that it replies to PING with MISCONF on a working connection.
+	IsMisconf bool
 }
 
 // Wait says what the failover is waiting for.
@@ -60,7 +60,7 @@ func (f *BlockedFailover) Wait() SyncWait {
 	}
 	// A member that replies with an error still has its data, so accepting a loss would be the wrong advice.
 	if failing := f.memberWithError(); failing != nil {
-		return SyncWait{Cause: fmt.Sprintf("%s replies to PING with %s. Correct that first", failing.Address, failing.PingError)}
+		return SyncWait{Cause: failing.Address + " replies to PING with MISCONF, because it cannot write to its disk. Correct that first"}
 	}
 	shortfall := SyncMembers{f.Record, f.Choice.Assessment}.Shortfall()
 	mayReturn := func(r syncrep.Report) bool { return r.Standing == syncrep.Unreachable || r.Standing == syncrep.Loading }
@@ -94,7 +94,7 @@ func (f *BlockedFailover) describeLoading() (texts []string) {
 
 func (f *BlockedFailover) memberWithError() *SyncServer {
 	for _, report := range f.Choice.Reports {
-		if report.Server >= 0 && f.Servers[report.Server].PingError != "" {
+		if report.Server >= 0 && f.Servers[report.Server].IsMisconf {
 			return &f.Servers[report.Server]
 		}
 	}

@@ -36,7 +36,7 @@ func TestBlockedFailoverWait(t *testing.T) {
 	}{
 		{syncrep.Unreachable, func(*BlockedFailover) {}, "2 of 3 members must report their data, and 1 can: h:1 is not responding, h:2 has restarted", true},
 		{syncrep.Unreachable, func(f *BlockedFailover) { f.Choice.IntactFiles = true }, "continues automatically", false},
-		{syncrep.Unreachable, func(f *BlockedFailover) { f.Servers[0].PingError = "MISCONF" }, "h:1 replies to PING with MISCONF", false},
+		{syncrep.Unreachable, func(f *BlockedFailover) { f.Servers[0].IsMisconf = true }, "h:1 replies to PING with MISCONF", false},
 		{syncrep.Loading, func(*BlockedFailover) {}, "h:1 is loading its data", false},
 		{syncrep.Restarted, func(*BlockedFailover) {}, "even with FORCE", false},
 		{syncrep.Restarted, func(f *BlockedFailover) { f.Forced = "h:3" }, "FORCE promotes h:3", false},
