@@ -76,7 +76,7 @@ func (c *Core) downCause(m *master) string {
 	d := diagnose.DownMaster{
 		Silence: m.link.silence(c), DownAfter: m.downAfter, NeverReplied: m.link.neverReplied(),
 		DataLoss: m.unfitCause(), IsReplaced: m.seed.isReplaced, HasOtherNode: m.shard != nil && m.hasOtherNode(),
-		IsShutdownOverdue: m.shutdownDownTime() <= c.now.Mono, ShuttingDownFor: c.now.Mono - m.link.shutdown.seenAt,
+		IsShutdownOverdue: m.shutdownDownTime() <= c.now.Mono, ShuttingDownFor: c.now.Mono - m.link.shutdown.SeenAt,
 		IsReplica: m.isLinkedSeed(), MasterHost: m.info.MasterHost, MasterPort: m.info.MasterPort,
 		MayHaveRestarted: m.syncDownTime() != farAway, IsSynchronous: m.synchronous(), HasCurrentInfo: m.reportedOnThisConnection(),
 	}

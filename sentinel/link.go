@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gosentinel/internal/base/invariant"
+	"gosentinel/internal/rules/health"
 	"gosentinel/internal/rules/reach"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/clientpause"
@@ -96,7 +97,7 @@ type link struct {
 	acksCheckedOn LinkID      // the last command connection that has had a CheckAcks
 
 	pause    clientpause.Watch
-	shutdown shutdownWait
+	shutdown health.ShutdownWait
 
 	cachedDownAfter time.Duration // caches downAfter; 0 = must be recomputed
 	sdownUsers      int           // how many users are SDOWN

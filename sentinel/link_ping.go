@@ -3,6 +3,7 @@ package sentinel
 import (
 	"time"
 
+	"gosentinel/internal/rules/health"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/connerr"
@@ -20,7 +21,7 @@ func (c *Core) restartClocks(l *link) {
 	l.pendingStall, l.okStall = c.totalStallTime, c.totalStallTime
 	l.lastPing = never
 	l.reach.Reset(now)
-	l.shutdown = shutdownWait{}
+	l.shutdown = health.ShutdownWait{}
 	c.touch(l)
 }
 

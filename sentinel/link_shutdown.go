@@ -3,6 +3,7 @@ package sentinel
 import (
 	"time"
 
+	"gosentinel/internal/rules/health"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
 )
@@ -13,29 +14,19 @@ import (
 //
 // Rule: B-413.
 
-// shutdownWait follows one such wait. The zero value is none.
-type shutdownWait struct {
-	seenAt time.Duration // the first INFO that showed it
-	endsAt time.Duration // when the master gives up on its replicas
-	// hasCompleteReplica stays set during SDOWN, so that a promotion, which disconnects that replica, does not end SDOWN.
-	hasCompleteReplica bool
-}
-
 // observeShutdown updates the wait from m's latest INFO. The record outlasts the server process, until another INFO
 // clears it.
 func (c *Core) observeShutdown(m *master) {
 	wait := &m.link.shutdown
 	// A cluster gives its replicas the whole wait, and replaces a master by its own timeout.
 	if !m.info.ShuttingDown || m.shard != nil || m.belongsToCluster() {
-		*wait = shutdownWait{}
+		*wait = health.ShutdownWait{}
 		return
 	}
-	if wait.seenAt == 0 {
-		wait.seenAt = c.now.Mono
+	if !wait.Active() {
 		c.logLine(event.LevelNotice, m.describe(c)+" is shutting down, and accepts no writes while it waits for a lagging replica")
 	}
-	wait.endsAt = c.now.Mono + m.info.ShutdownIn
-	wait.hasCompleteReplica = wait.hasCompleteReplica && m.sdown || m.hasOnlyCompleteCandidates()
+	wait.Observe(c.now.Mono, m.info.ShutdownIn, m.hasOnlyCompleteCandidates(), m.sdown)
 }
 
 // hasOnlyCompleteCandidates reports whether a failover would promote a replica that has all of m's writes.
@@ -72,31 +63,22 @@ func (m *master) hasFinishedStreamingTo(r *replica) bool {
 // Such a master sends nothing more, so the silence of r's link is no sign of a loss.
 func (r *replica) hasFinalStream() bool {
 	m := r.of
-	return m.link.shutdown.seenAt != 0 && r.info.ReplID == m.info.ReplID && r.info.Offset >= m.info.MasterOffset
+	return m.link.shutdown.Active() && r.info.ReplID == m.info.ReplID && r.info.Offset >= m.info.MasterOffset
 }
 
 // pollShutdown repeats INFO with each PING during the wait, to see a replica catch up or SHUTDOWN ABORT.
 func (c *Core) pollShutdown(l *link) {
-	if l.shutdown.seenAt != 0 {
+	if l.shutdown.Active() {
 		c.requestInfoNow(l.users[0])
 	}
 }
 
 // shutdownDownTime is when m is SDOWN because of its shutdown, or farAway.
 func (m *master) shutdownDownTime() time.Duration {
-	wait := &m.link.shutdown
+	at, ok := m.link.shutdown.DownTime(m.downAfter, m.link.refusals > 0)
 	// A server that refuses INFO cannot report that the wait has ended.
-	if wait.seenAt == 0 || m.infoError {
+	if !ok || m.infoError {
 		return farAway
 	}
-	at := wait.seenAt + m.downAfter + 1
-	if wait.hasCompleteReplica {
-		return at
-	}
-	// An earlier promotion would lose the writes that the replicas can still receive. A master that is
-	// demoted just before it exits can also take a full sync, and then refuses to exit during its rewrite.
-	if m.link.refusals == 0 {
-		return farAway
-	}
-	return max(at, wait.endsAt)
+	return at
 }

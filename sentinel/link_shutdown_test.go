@@ -16,7 +16,7 @@ func TestSilenceDuringAShutdownIsNoLossForACompleteReplica(t *testing.T) {
 	r.info.ReplID, r.info.Offset, r.info.LastIO = "stream", 100, 5*time.Second
 	require.Equal(t, 5*time.Second, r.missedBeforeFailure(), "a serving master may have written since its INFO")
 
-	m.link.shutdown.seenAt = c.now.Mono
+	m.link.shutdown.SeenAt = c.now.Mono
 	require.Zero(t, r.missedBeforeFailure())
 	r.info.Offset = 99
 	require.Equal(t, 5*time.Second, r.missedBeforeFailure(), "it lacks a write")
