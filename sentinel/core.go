@@ -89,7 +89,7 @@ type Core struct {
 	droppedHellos badHellos
 	counts        status.Counts // the counters that no other field holds; see Vitals
 
-	effects []Effect        // the effects of this step; out[0] is reserved for Persist
+	effects []Effect        // the effects of this step; effects[0] is reserved for Persist
 	table   resptable.Table // reused buffer for replies that list instances
 }
 
@@ -261,7 +261,7 @@ func (c *Core) emitNow(a Action) {
 	}
 }
 
-// appendEffect appends an effect. It reserves the first slot, so that finish can prepend Persist without copying.
+// appendEffect appends an effect. It reserves the first slot, so that finishStep can prepend Persist without copying.
 func (c *Core) appendEffect(e Effect) {
 	if len(c.effects) == 0 {
 		c.effects = append(c.effects, Effect{})

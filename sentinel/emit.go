@@ -99,13 +99,14 @@ func (c *Core) publishView(m *master) {
 	m.view.seq = c.requiredSeq
 }
 
-// publishPeerView is publishView for an address that a peer announces. It does not wait for this Sentinel's write,
-// because the peer has already saved the address.
+// publishPeerView gives clients the address of m immediately, after it was learned from a peer's hello. Unlike
+// publishView, it does not wait for this Sentinel's write: a peer saves a configuration before it announces it, so a
+// crash here cannot undo the address, and a slow disk would only keep clients on the old master.
 //
 // Rule: E-40.
 func (c *Core) publishPeerView(m *master) {
 	c.emitNow(c.viewEffect(m))
-	m.view = clientView{}
+	m.view = clientView{} // clients have the current address, so no switch is hidden from them any longer
 }
 
 // viewEffect returns the effect that gives clients the current address of m.

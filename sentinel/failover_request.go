@@ -30,8 +30,11 @@ type failoverRequest struct {
 // isOwn reports whether this Sentinel has made the request itself.
 func (w *failoverRequest) isOwn() bool { return w.stalledDisk || w.failback }
 
-// adaptedTo turns COORDINATED into lossless for a shard. A cluster node has no FAILOVER command. It switches over without
-// a loss through CLUSTER FAILOVER, which takes no timeout.
+// adaptedTo returns the request as it applies to m, which differs only if m is a shard of a Redis Cluster.
+//
+// COORDINATED asks for a switchover that loses no writes, normally through the FAILOVER command, which a cluster node
+// lacks. A shard whose master is up always switches over through CLUSTER FAILOVER, which loses none either and takes no
+// timeout. What remains of COORDINATED is its guarantee, kept as lossless: no takeover from a master that is down.
 //
 // Rule: CL-40.
 func (w failoverRequest) adaptedTo(m *master) failoverRequest {

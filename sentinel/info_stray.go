@@ -58,11 +58,13 @@ func (i *instance) reportsToFollow(a replication.Addr) bool {
 	return a.HasIP(in.MasterHost) || equalFold(in.MasterHost, a.Host) || i.of.peerReachesAt(a, in.MasterHost)
 }
 
-// repointIfStray points r back to m if it is stray and that is safe. It also announces the end of a demotion.
+// repointIfStray sends SLAVEOF to r if it is stray, so that it replicates from m again. It does nothing while that is
+// unsafe or too early, and keeps no timer: it runs again after each INFO of r or m, and when a peer confirms the
+// configuration. It also publishes the +convert-to-slave event that demoteStrayMaster has deferred.
 //
 // Rule: behaviour.md 5.3, B-523, B-524, W-12, W-14, E-53, E-57, G-64.
 func (c *Core) repointIfStray(m *master, r *replica) {
-	// The demotion has already happened, so the checks below do not apply to its event.
+	// r now confirms an earlier demotion. That makes it no longer stray, so the event must precede the checks below.
 	if r.role == replication.Replica && r.demoting {
 		r.demoting = false
 		c.event(event.ConvertToSlave, &r.instance, "")
@@ -70,8 +72,14 @@ func (c *Core) repointIfStray(m *master, r *replica) {
 	if !c.needsRepointing(r) || !c.mayReconfigure(m) {
 		return
 	}
-	// After an operator has promoted the cut-over target, the Sentinels adopt it and must not demote it.
-	if !c.ensureSafeToRepoint(m, r) || r == m.cutOverTarget() {
+	// In synchronous mode, r may hold the only copy of acknowledged writes after a promotion that this Sentinel has
+	// missed. The peers must first confirm that there was none; the call requests that confirmation.
+	if !c.ensureSafeToRepoint(m, r) {
+		return
+	}
+	// r is the server in sentinel.conf, which was a replica of m until an operator promoted it to finish a migration.
+	// The Sentinels adopt it as the master, so they must not demote it.
+	if r == m.cutOverTarget() {
 		return
 	}
 	if r.role == replication.Master {

@@ -29,7 +29,7 @@ func (c *Core) addressOrLookup(host string, port int) (replication.Addr, bool) {
 	return c.addressBy(host, port, c.ipOrStartLookup)
 }
 
-// cachedAddress is like address, but neither caches the name nor starts a lookup. It is for addresses that are only
+// cachedAddress is like addressOrLookup, but neither caches the name nor starts a lookup. It is for addresses that are only
 // compared with known ones.
 func (c *Core) cachedAddress(host string, port int) (replication.Addr, bool) {
 	return c.addressBy(host, port, c.names.IP)

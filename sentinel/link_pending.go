@@ -77,7 +77,7 @@ const (
 type pendingQueue struct {
 	list []pending
 	head int // the entries before it have been removed
-	// elections counts the vote requests with first set, which is about one per election (E-19).
+	// elections counts the vote requests with isFirstOfElection set, which is about one per election (E-19).
 	elections int
 }
 

@@ -148,25 +148,34 @@ func (c *Core) handlePingReply(l *link, v resp.Value) {
 	}
 }
 
-// noteAlive handles a valid reply to PING, which ends the silence of the instance behind l.
+// noteAlive handles a valid reply to PING, which ends the silence of the instance behind l and so lets its SDOWN end.
+// isPong is false for LOADING and MASTERDOWN, which show that the process runs but not that it serves.
+//
+// Rule: B-303, B-313.
 func (c *Core) noteAlive(l *link, isPong bool) {
 	now := c.now.Mono
-	c.watchReplicationLinks(l)
-	c.noteReconnected(l)
-	c.pollShutdown(l)
+	// These two act only if the reply ends an outage. They measure it by the ping clocks, so they precede the reset.
+	c.watchReplicationLinks(l) // a replication link may have stalled in the same outage
+	c.noteReconnected(l)       // a failover that lacked this replica or peer may succeed now
+	c.pollShutdown(l)          // a master that is shutting down still replies to PING, so only INFO shows its progress
+
 	l.rtt = pacing.SmoothRTT(l.rtt, now-l.lastPing)
-	l.lastOK, l.okStall, l.isPingPending, l.lastValidReply = now, c.totalStallTime, false, now
+	l.isPingPending = false
+	l.lastOK, l.okStall, l.lastValidReply = now, c.totalStallTime, now
 	l.failure = connerr.Failure{}
 	c.touch(l) // the next PING is due later than a retry of this one was
-	// LOADING does not end a reboot, because the server may have no data until it replies PONG (B-313).
+
 	if i := l.users[0]; isPong && i.kind == kindMaster {
+		// A restarted master becomes SDOWN unless it serves within master-reboot-down-after-period. Only PONG stops that
+		// timer, because the server may have no data while it replies LOADING.
 		i.of.endReboot()
-		// After a reconnect, only INFO shows whether it has restarted as a replica.
+		// Record that it could accept writes until now, for a later decision on which replicas are current. After a
+		// reconnect, only a new INFO shows that it has not restarted as a replica.
 		if i.reportedOnThisConnection() && i.info.Role == replication.Master {
 			i.of.copies.noteServed(now)
 		}
 	}
-	// Usually no user is SDOWN, and a link can have thousands of users.
+	// Each user ends its own SDOWN when it acts. Usually none is SDOWN, and a link can have thousands of users.
 	if l.sdownUsers == 0 {
 		return
 	}

@@ -95,7 +95,7 @@ type master struct {
 	priorities     []serverPriority
 }
 
-// derivedOptions caches what derive computes from the options.
+// derivedOptions caches what deriveOptions computes from the options.
 type derivedOptions struct {
 	downAfter        time.Duration // this and the next two are capped, so that sums of times cannot overflow
 	failoverTimeout  time.Duration

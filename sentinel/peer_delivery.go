@@ -158,14 +158,16 @@ func (c *Core) retryCommands(p *peer) {
 	}
 }
 
-// catchUpPeer sends p everything that it may have missed while disconnected. It runs when a new connection has shown
-// whether p is a gosentinel, because Redis Sentinel supports none of these commands.
+// catchUpPeer sends p the state and commands that it may have missed while disconnected, or lost in a restart. It runs
+// once per connection, when the reply to INFO has shown p's kind. Each step sends only to a gosentinel, because Redis
+// Sentinel supports none of these commands.
 func (c *Core) catchUpPeer(p *peer) {
-	c.sendMaintenance(p)
-	c.retryCommands(p)
-	c.shareLostWrites(p)
-	c.shareHostStatus(p)
-	// A waiter may now know that the peer does not support its command.
+	c.sendMaintenance(p) // whether an operator has suspended automatic failover
+	c.retryCommands(p)   // the FORGET and ACK commands that p has not acknowledged
+	c.shareLostWrites(p) // the record of the writes that a failover has lost
+	c.shareHostStatus(p) // the status of this Sentinel's host and proxies, and the IPs at which it reaches the servers
+	// An operator's command may be waiting for p's acknowledgement. If p has turned out not to support the command,
+	// none will come, so the waiter must check again now instead of timing out.
 	for _, d := range p.deliveries() {
 		if d.waiter != nil {
 			c.touch(d.waiter)
