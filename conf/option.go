@@ -263,7 +263,7 @@ func (o *Option) Check(values []string) error {
 
 // load reads the values of a line; the message is that of a rejected one.
 func (o *Option) load(l *loader, r *optionReader, values []string) (message string) {
-	if o.Script != "" && !l.host.Executable(values[0]) {
+	if o.IsScript() && !l.host.Executable(values[0]) {
 		return o.Script + "."
 	}
 	return o.field.load(r, values)
@@ -285,3 +285,6 @@ func (o *Option) key(kind Scope) slotKey {
 	}
 	return slotKey{"sentinel", o.Name}
 }
+
+// IsScript reports whether the option's value is the path of a script.
+func (o *Option) IsScript() bool { return o.Script != "" }

@@ -19,11 +19,18 @@ func period(a at[time.Duration], byDefault time.Duration) field {
 	}}
 }
 
+// HasConflict reports whether some of the options exclude each other.
+//
+// Rule: E-71.
+func (o *Options) HasConflict() bool {
+	return o.SyncReplicas > 0 && (o.ExpectedSentinels > 0 || o.ExpectedReplicas > 0)
+}
+
 // Conflict says which of the options exclude each other, or returns "".
 //
 // Rule: E-71.
 func (o *Options) Conflict() string {
-	if o.SyncReplicas > 0 && (o.ExpectedSentinels > 0 || o.ExpectedReplicas > 0) {
+	if o.HasConflict() {
 		return "expected-sentinels and expected-replicas cannot be combined with sync-replicas, because a synchronous group keeps its own membership"
 	}
 	return ""

@@ -66,11 +66,11 @@ func (c *Core) clusterCommand(in Request) {
 //
 // Rule: CL-7, K-2.8.
 func (c *Core) monitorCluster(id ReqID, name string, words [][]byte) {
-	port, size, errorReply := cmdargs.ParseMonitor(words[1], words[2])
+	port, size, rejected := cmdargs.ParseMonitor(words[1], words[2])
 	_, hostOK := c.addressOrLookup(string(words[0]), 0)
 	switch {
-	case errorReply != "":
-		c.replyError(id, errorReply)
+	case rejected != nil:
+		c.replyError(id, rejected.String())
 	case !hostOK:
 		c.replyError(id, cmdargs.InvalidAddress)
 	case port < 1 || port > 65535:

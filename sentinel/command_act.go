@@ -48,9 +48,9 @@ func (p *pendingMonitor) due(*Core) time.Duration { return p.until }
 // Rule: K-2.8, R-3, R-10.
 func (c *Core) monitorCommand(in Request) {
 	name, host := string(in.Args[2]), string(in.Args[3])
-	port, quorum, errorReply := cmdargs.ParseMonitor(in.Args[4], in.Args[5])
-	if errorReply != "" {
-		c.replyError(in.ID, errorReply)
+	port, quorum, rejected := cmdargs.ParseMonitor(in.Args[4], in.Args[5])
+	if rejected != nil {
+		c.replyError(in.ID, rejected.String())
 		return
 	}
 	addr, ok := c.monitorAddress(host)

@@ -41,13 +41,13 @@ func (c *Core) configCommand(in Request) {
 // configSet validates all pairs before it applies any, so a rejected command changes nothing. If the announced address
 // changes, it sends hellos immediately so that peers can still reach this Sentinel.
 func (c *Core) configSet(in Request) {
-	change, errorReply := c.settings().ParseSet(in.Args[3:], c.globalConf.SecretFiles.Find(conf.SentinelPassFile, ""))
-	if errorReply != "" {
-		c.replyError(in.ID, errorReply)
+	change, rejected := c.settings().ParseSet(in.Args[3:], c.globalConf.SecretFiles.Find(conf.SentinelPassFile, ""))
+	if rejected != nil {
+		c.replyError(in.ID, rejected.String())
 		return
 	}
-	if errorReply := change.ErrorIfNamesSaved; errorReply != "" && c.savesHostNames(change.To.AnnounceHostnames) {
-		c.replyError(in.ID, errorReply)
+	if rejected := change.ErrorIfNamesSaved; rejected != nil && c.savesHostNames(change.To.AnnounceHostnames) {
+		c.replyError(in.ID, rejected.String())
 		return
 	}
 	user, pass, announced := c.peerUser, c.peerPass, c.announceSettings()

@@ -34,13 +34,10 @@ func (c *Core) diskDue() time.Duration {
 	return c.disk.Due(c.now.Mono, c.totalStallTime, c.requiredSeq > c.durableSeq)
 }
 
-// diskProblem returns why the state is not saved, or "". It includes advisory writes, because the next vote would fail
+// diskProblem returns why the state is not saved. It includes advisory writes, because the next vote would fail
 // in the same way.
-func (c *Core) diskProblem() string {
-	if c.saveError == "" && c.disk.Stalled {
-		return "a write has stalled for more than a second"
-	}
-	return c.saveError
+func (c *Core) diskProblem() disk.Problem {
+	return disk.Problem{Error: c.saveError, IsStalled: c.disk.Stalled}
 }
 
 // checkDisk detects a write that is taking too long. A Sentinel that cannot save can neither vote nor lead, and the

@@ -1,8 +1,6 @@
 package sentinel
 
 import (
-	"strings"
-
 	"gosentinel/sentinel/internal/connerr"
 	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/refusal"
@@ -51,28 +49,22 @@ func (c *Core) unreachableReason(m *master) refusal.Reason {
 	e := c.connectionError(i)
 	switch {
 	case e != nil:
-		return refusal.Quote(e.Summary())
+		return refusal.Quoted(e.Summary())
 	case i.link.neverReplied():
 		return refusal.NeverReplied{Master: c.replicaName(i.addr)}
 	}
 	return nil
 }
 
-// withRootCause prefixes a verdict's sentence with the master's connection error if the master has never replied or
-// the error suggests a misconfiguration. In an ordinary outage the state of the failover matters more, so the sentence
-// is unchanged.
-func (c *Core) withRootCause(m *master, sentence string) string {
+// rootCause returns the master's connection error if the master has never replied or the error suggests a
+// misconfiguration, and otherwise nil. In an ordinary outage the state of the failover matters more.
+func (c *Core) rootCause(m *master) refusal.Reason {
 	i := m.announcedInstance()
 	e := c.connectionError(i)
-	isRootCause := i.link.neverReplied() || e != nil && e.SuggestsMisconfiguration()
-	if !isRootCause {
-		return sentence
+	if i.link.neverReplied() || e != nil && e.SuggestsMisconfiguration() {
+		return c.unreachableReason(m)
 	}
-	cause := refusal.Text(c.unreachableReason(m))
-	if strings.HasPrefix(sentence, cause) {
-		return sentence
-	}
-	return cause + "; " + sentence
+	return nil
 }
 
 // replicationLinks returns a reason for each replica that responds but does not replicate from a working master.

@@ -53,19 +53,16 @@ func (m *master) impairment() refusal.Reason {
 	return nil
 }
 
-// tlsFailure returns the TLS error that currently prevents connections to i, or "".
-func (i *instance) tlsFailure() string {
-	if i.link.openProblems.IsActive(problems.Connect, connerr.TLSWord) && i.link.failure.Fault == status.FaultTLS {
-		return i.link.failure.Text
-	}
-	return ""
+// hasTLSFailure reports whether a TLS error currently prevents connections to i.
+func (i *instance) hasTLSFailure() bool {
+	return i.link.openProblems.IsActive(problems.Connect, connerr.TLSWord) && i.link.failure.Fault == status.FaultTLS
 }
 
 // tlsFailures lists the servers and peers of m that are unreachable because of a TLS error.
 func (c *Core) tlsFailures(m *master) (failures []diagnose.TLSFailure) {
 	m.eachInstance(func(i *instance) {
-		if cause := i.tlsFailure(); cause != "" {
-			failures = append(failures, diagnose.TLSFailure{Address: c.replicaName(i.addr), Cause: cause, IsMaster: i == m.announcedInstance()})
+		if i.hasTLSFailure() {
+			failures = append(failures, diagnose.TLSFailure{Address: c.replicaName(i.addr), Cause: i.link.failure.Text, IsMaster: i == m.announcedInstance()})
 		}
 	})
 	return failures

@@ -16,11 +16,6 @@ import (
 // failover or change of members passes through those states.
 const syncStuckAfter = 3 * time.Second
 
-// syncImpairment describes why synchronous mode keeps proxies from accepting writes for m, or returns "".
-func (c *Core) syncImpairment(m *master) string {
-	return diagnose.SyncImpairment(c.syncReport(m), m.fleet.AllRefuse(c.now.Mono))
-}
-
 // isSyncImpaired reports whether proxies accept no writes for m.
 func (c *Core) isSyncImpaired(m *master) bool {
 	return m.wantsSync() && diagnose.IsSyncImpaired(c.syncReport(m), m.fleet.AllRefuse(c.now.Mono))

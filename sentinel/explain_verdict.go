@@ -12,7 +12,11 @@ import (
 // Rule: O-31.
 func (c *Core) verdict(m *master) (status.Verdict, string) {
 	verdict, sentence := c.stateVerdict(m)
-	return verdict, diagnose.WithTLSCause(c.withRootCause(m, sentence), c.tlsFailures(m))
+	// The sentence of a master that is up and has no impairment is already its connection error.
+	if isStated := verdict == status.VerdictNotReady && m.impairment() == nil; !isStated {
+		sentence = diagnose.WithRootCause(sentence, c.rootCause(m))
+	}
+	return verdict, diagnose.WithTLSCause(sentence, c.tlsFailures(m))
 }
 
 // stateVerdict returns the verdict of the first state that applies: an activity of this Sentinel, ODOWN, SDOWN, or

@@ -39,7 +39,7 @@ func (c *Core) findings(m *master) diagnose.List {
 	s.NewestRevision, s.HasAllRevisions = c.newestRevision(m)
 	c.addSyncFindings(m, &s.SyncFindings)
 	if hold := c.heldBy(m); m.odown {
-		s.Master.HeldBy = refusal.Text(hold)
+		s.Master.HeldBy = hold
 	}
 	if s.IsServing() {
 		if r := c.successor(m); r != nil {
@@ -58,7 +58,7 @@ func (c *Core) findings(m *master) diagnose.List {
 // ownFindings returns the findings about this Sentinel itself, which affect all its masters.
 func (c *Core) ownFindings() diagnose.List {
 	self := diagnose.Self{WallMS: c.now.Wall, SignsHellos: c.signsHellos(), AcceptsAnonymous: c.acceptsAnonymous()}
-	self.SaveError, self.Certificate = c.diskProblem(), c.certificate
+	self.SaveError, self.Certificate = c.diskProblem().String(), c.certificate
 	if c.certificate.ExpiresSoon(c.now.Wall) {
 		self.Renewal = c.renewalGroup()
 	}
@@ -72,7 +72,10 @@ func (c *Core) subject(i *instance) diagnose.Subject {
 }
 
 func (c *Core) instanceFacts(i *instance) diagnose.Instance {
-	f := diagnose.Instance{Subject: c.subject(i), IsDown: i.sdown, TLSError: i.tlsFailure()}
+	f := diagnose.Instance{Subject: c.subject(i), IsDown: i.sdown}
+	if i.hasTLSFailure() {
+		f.TLSError = refusal.Quoted(i.link.failure.Text)
+	}
 	if i.sdown || i.kind == kindMaster {
 		f.Failure = c.connectionError(i)
 	}
@@ -92,13 +95,11 @@ func (c *Core) masterFacts(m *master) diagnose.Master {
 		IsODown: m.odown, HasMasterRole: m.role == replication.Master, IsClusterNode: m.isClusterNode(), WasImporting: m.copies.wasImporting,
 		HasMinReplicas: m.info.MinReplicas, ReplicasForWrites: m.replicasForWrites(),
 		HasNoGoodReplica: m.rejectsWrites(), HasRejectedWrites: m.hasRejectedWrites(), HasPausedWrites: c.hasPausedWrites(m),
-		Loss: m.copies.restart.Finding(c.now.Mono),
+		IsLoading: m.loading(),
+		Loss:      m.copies.restart.Finding(c.now.Mono),
 	}
 	if m.serverFailover > replication.NoFailover {
 		f.FailoverCommandFor = c.now.Mono - m.serverFailoverSince
-	}
-	if m.loading() {
-		f.Loading = refusal.Text(m.impairment())
 	}
 	if c.inMaintenance(m) && m.restartedUnassigned() && c.isHeldByMaintenance(m) {
 		f.IsUnassigned, f.Obstacle = true, c.rejoinObstacle(m, c.automaticDecision(m)).String()

@@ -50,8 +50,8 @@ func (m *master) noteOutdatedReplicas(d *decision, publishPeriod time.Duration) 
 			IsOutdated: isOutdated(&d.replicas()[k], d.Limits), IsLinkDown: r.info.LinkDown > 0,
 			Missed: r.missedBeforeFailure(), IsInCluster: m.shard != nil, HelloPeriod: publishPeriod,
 		}
-		if risk := survivor.Risk(); risk != "" {
-			m.noteRisk(r.addr, risk)
+		if survivor.IsAtRisk() {
+			m.noteRisk(r.addr, survivor.Risk())
 		}
 	}
 }

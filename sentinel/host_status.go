@@ -55,7 +55,7 @@ func (StateUnwritable) isInput() {}
 
 // ownStatus returns the problems of this Sentinel's host, and the state of the embedded proxies of m's group.
 func (c *Core) ownStatus(m *master) hostStatus {
-	h := hostStatus{NotSaved: c.diskProblem()}
+	h := hostStatus{NotSaved: c.diskProblem().String()}
 	if c.certificate.ExpiresSoon(c.now.Wall) {
 		h.Certificate = c.certificate
 	}

@@ -189,7 +189,8 @@ var losses = map[event.LogCode]string{
 //
 // Rule: O-122.
 func (c *Core) reportLoss(e *event.Event) {
-	if m, loss := c.byName[e.Master], losses[e.Code]; m != nil && loss != "" {
+	loss, isLoss := losses[e.Code]
+	if m := c.byName[e.Master]; m != nil && isLoss {
 		x := c.ensureReport(m, outage.CauseDown)
 		x.PossibleLoss(c.now.Mono, loss, e.Payload)
 		c.emit(KeepReport{x.Snapshot()})

@@ -7,7 +7,7 @@ import "gosentinel/sentinel/status"
 // Rule: O-7.
 func (c *Core) Vitals() status.Vitals {
 	v := status.Vitals{
-		RunID: c.myID, Epoch: uint64(c.epoch), Masters: len(c.masters), Tilt: c.tilt, SaveError: c.diskProblem(), DiskSick: c.disk.Blocking,
+		RunID: c.myID, Epoch: uint64(c.epoch), Masters: len(c.masters), Tilt: c.tilt, SaveError: c.diskProblem().String(), DiskSick: c.disk.Blocking,
 		ScriptsRunning: c.scripts.Running(), ScriptsQueued: len(c.scripts.Jobs()), Simulated: int(c.simulate), Resolve: c.resolveHostnames, Counts: c.counts,
 	}
 	v.Problems = c.publicProblems(c.processFindings())

@@ -45,6 +45,8 @@ type SyncStatus struct {
 
 	// Alternative is the command that accepts a loss instead of the wait that Reason describes, or "".
 	Alternative string `json:"-"`
+	// IsAtRisk means that there is a Risk. Only the Sentinel's own value has it.
+	IsAtRisk bool `json:"-"`
 	// IsSettling means that the master may already accept writes, although its last INFO does not show that.
 	IsSettling bool `json:"-"`
 }

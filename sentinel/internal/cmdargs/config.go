@@ -8,6 +8,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/internal/refusal"
 )
 
 // ConfigUsage refuses a SENTINEL CONFIG that is neither a GET nor a SET.
@@ -76,30 +77,30 @@ type Change struct {
 	To   Settings
 	// ErrorIfNamesSaved is set if the command has a hostnames key and leaves resolve-hostnames off.
 	// It applies if the file would then contain a host name, because such a file does not load (R-3, C-56).
-	ErrorIfNamesSaved string
+	ErrorIfNamesSaved refusal.Reason
 }
 
 // ParseSet validates all pairs of a SENTINEL CONFIG SET against the current settings s.
 // passFile is the file that overrides sentinel-pass, or nil.
-func (s Settings) ParseSet(args [][]byte, passFile *conf.SecretFile) (change Change, errorReply string) {
+func (s Settings) ParseSet(args [][]byte, passFile *conf.SecretFile) (change Change, rejected refusal.Reason) {
 	for i := 0; i < len(args); i += 2 {
 		name := string(args[i])
 		k := slices.IndexFunc(Keys[:], func(key Key) bool { return strings.EqualFold(string(key), name) })
 		switch {
 		case k < 0:
-			return Change{}, "ERR Invalid argument '" + Echo(name) + "' to SENTINEL CONFIG SET"
+			return Change{}, refusal.Quoted("ERR Invalid argument '" + Echo(name) + "' to SENTINEL CONFIG SET")
 		case slices.Contains(change.Keys, Keys[k]):
-			return Change{}, "ERR Duplicate argument '" + Echo(name) + "' to SENTINEL CONFIG SET"
+			return Change{}, refusal.Quoted("ERR Duplicate argument '" + Echo(name) + "' to SENTINEL CONFIG SET")
 		case i+1 == len(args):
-			return Change{}, "ERR Missing argument '" + Echo(name) + "' value"
+			return Change{}, refusal.Quoted("ERR Missing argument '" + Echo(name) + "' value")
 		}
 		key, value := Keys[k], string(args[i+1])
 		if key == SentinelPass && passFile != nil {
-			return Change{}, OverriddenBy(passFile)
+			return Change{}, refusal.Quoted(OverriddenBy(passFile))
 		}
 		isText := key == AnnounceIP || key == SentinelUser || key == SentinelPass
 		if isText && !conf.ValidText(value) {
-			return Change{}, InvalidCharacter
+			return Change{}, refusal.Quoted(InvalidCharacter)
 		}
 		if !s.set(key, value) {
 			return Change{}, invalidValue(name, value)
@@ -110,10 +111,10 @@ func (s Settings) ParseSet(args [][]byte, passFile *conf.SecretFile) (change Cha
 		change.Keys = append(change.Keys, key)
 	}
 	if s.ResolveHostnames {
-		change.ErrorIfNamesSaved = ""
+		change.ErrorIfNamesSaved = nil
 	}
 	change.To = s
-	return change, ""
+	return change, nil
 }
 
 // set stores a value and reports whether it is valid.
@@ -144,8 +145,8 @@ func (s *Settings) set(key Key, value string) bool {
 	return true
 }
 
-func invalidValue(name, value string) string {
-	return "ERR Invalid value '" + Echo(value) + "' to SENTINEL CONFIG SET '" + Echo(name) + "'"
+func invalidValue(name, value string) refusal.Reason {
+	return refusal.Quoted("ERR Invalid value '" + Echo(value) + "' to SENTINEL CONFIG SET '" + Echo(name) + "'")
 }
 
 func yesNo(b bool) string {

@@ -3,6 +3,7 @@ package cmdargs
 import (
 	"gosentinel/conf"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/internal/refusal"
 )
 
 // Error replies of SENTINEL MONITOR (K-2.8).
@@ -20,16 +21,16 @@ const (
 // because an invalid address is reported first.
 //
 // Rule: K-2.8.
-func ParseMonitor(portArg, quorumArg []byte) (port int64, quorum int, errorReply string) {
+func ParseMonitor(portArg, quorumArg []byte) (port int64, quorum int, rejected refusal.Reason) {
 	size, sizeOK := resp.ParseInt(quorumArg)
 	port, portOK := resp.ParseInt(portArg)
 	switch {
 	case !sizeOK || size > conf.MaxNumber:
-		return 0, 0, InvalidQuorum
+		return 0, 0, refusal.Quoted(InvalidQuorum)
 	case !portOK:
-		return 0, 0, PortNotNumber
+		return 0, 0, refusal.Quoted(PortNotNumber)
 	case size < 1:
-		return 0, 0, QuorumTooLow
+		return 0, 0, refusal.Quoted(QuorumTooLow)
 	}
-	return port, int(size), ""
+	return port, int(size), nil
 }

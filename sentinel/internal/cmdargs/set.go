@@ -46,7 +46,7 @@ func ScriptPaths(options [][]byte) []string {
 		if o.Option == nil {
 			break
 		}
-		if o.Script != "" && o.Args[0] != "" {
+		if o.IsScript() && o.Args[0] != "" {
 			paths = append(paths, o.Args[0])
 		}
 		options = options[1+o.Values:]

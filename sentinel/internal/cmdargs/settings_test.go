@@ -8,13 +8,14 @@ import (
 
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel/internal/periods"
+	"gosentinel/sentinel/internal/refusal"
 )
 
 // Rule: K-2.8.
 func TestParseMonitor(t *testing.T) {
 	for args, want := range map[string]string{"6379 2": "", "x x": InvalidQuorum, "x 0": PortNotNumber, "6379 0": QuorumTooLow} {
 		_, _, errorReply := ParseMonitor(words(args)[0], words(args)[1])
-		require.Equal(t, want, errorReply, args)
+		require.Equal(t, want, refusal.Text(errorReply), args)
 	}
 }
 
@@ -37,7 +38,7 @@ func TestConfigSet(t *testing.T) {
 		{"announce-hostnames yes resolve-hostnames yes", "", ""},
 	} {
 		change, errorReply := Settings{}.ParseSet(words(tc.args), nil)
-		require.Equal(t, tc.errorReply, errorReply, tc.args)
-		require.Equal(t, tc.ifNamesSaved, change.ErrorIfNamesSaved, tc.args)
+		require.Equal(t, tc.errorReply, refusal.Text(errorReply), tc.args)
+		require.Equal(t, tc.ifNamesSaved, refusal.Text(change.ErrorIfNamesSaved), tc.args)
 	}
 }

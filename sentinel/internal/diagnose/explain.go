@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/internal/base/plural"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/internal/disk"
 	"gosentinel/sentinel/status"
 )
 
@@ -174,14 +175,14 @@ func ExplainBrokenLink(replica string) status.Reason {
 	return status.Reason{Code: "replica_link", OK: status.Bad, Text: text, Rule: "O-31a", Data: map[string]any{"address": replica}}
 }
 
-// ExplainDisk returns the worst problem with writes of the configuration file, or nil. problem is the write error.
-func ExplainDisk(isStalled bool, problem string, isSlow bool) []status.Reason {
+// ExplainDisk returns the worst problem with writes of the configuration file, or nil.
+func ExplainDisk(isStalled bool, problem disk.Problem, isSlow bool) []status.Reason {
 	r := status.Reason{Code: "save", OK: status.Bad, Rule: "R-8"}
 	switch {
 	case isStalled:
 		r.Text = "a configuration file write has stalled"
-	case problem != "":
-		r.Text = "the configuration file cannot be written: " + problem
+	case problem.Exists():
+		r.Text = "the configuration file cannot be written: " + problem.String()
 	case isSlow:
 		r.OK, r.Rule = status.Neutral, "E-14"
 		r.Text = "the last configuration file write was slow, so other Sentinels start an election first"

@@ -31,7 +31,7 @@ func MistimedHello(sender, reason string) BadHello {
 //
 // Rule: G-63.
 func ForeignHello(runID, address, master string) BadHello {
-	return BadHello{code: CodeStranger, cause: "rejected unknown Sentinel " + abbreviateID(runID) + " " + address + ", which announces " + master + " as the master"}
+	return BadHello{code: CodeStranger, cause: "rejected unknown Sentinel " + ShortID(runID) + " " + address + ", which announces " + master + " as the master"}
 }
 
 // BadHellos has the latest BadHello of each kind for one master.

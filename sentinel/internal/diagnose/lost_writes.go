@@ -28,14 +28,22 @@ type Survivor struct {
 	HelloPeriod time.Duration
 }
 
+// IsAtRisk reports whether a promotion of the replica would lose more than the usual lag.
+func (r Survivor) IsAtRisk() bool { return r.IsOutdated || r.lostLinkEarly() || r.wasStarved() }
+
+func (r Survivor) lostLinkEarly() bool { return r.IsLinkDown && r.Missed > LinkAgeMargin }
+
+// wasStarved relies on hellos, which even an idle master passes on outside a cluster.
+func (r Survivor) wasStarved() bool { return !r.IsInCluster && r.Missed > r.HelloPeriod+LinkAgeMargin }
+
 // Risk says what a promotion of the replica would lose, or returns "".
 func (r Survivor) Risk() string {
 	switch {
 	case r.IsOutdated:
 		return "the master was missing, and this server was not known to have its data"
-	case r.IsLinkDown && r.Missed > LinkAgeMargin:
+	case r.lostLinkEarly():
 		return fmt.Sprintf("its replication link had failed about %d s before the master", r.Missed/time.Second)
-	case !r.IsInCluster && r.Missed > r.HelloPeriod+LinkAgeMargin: // outside a cluster, even an idle master passes hellos on
+	case r.wasStarved():
 		return fmt.Sprintf("it had received nothing for about %d s before the master failed", r.Missed/time.Second)
 	}
 	return ""

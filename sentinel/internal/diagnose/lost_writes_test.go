@@ -26,6 +26,7 @@ func TestSurvivorRisk(t *testing.T) {
 	} {
 		tc.survivor.HelloPeriod = period
 		require.Equal(t, tc.want, tc.survivor.Risk(), "%+v", tc.survivor)
+		require.Equal(t, tc.want != "", tc.survivor.IsAtRisk(), "%+v", tc.survivor)
 	}
 }
 

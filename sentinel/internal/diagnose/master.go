@@ -5,6 +5,7 @@ import (
 
 	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/wire/syntax"
+	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
 )
 
@@ -31,7 +32,7 @@ func (s *Snapshot) findPausedWrites(found *List) {
 
 func (s *Snapshot) findBlockedFailover(found *List) {
 	m := &s.Master
-	if m.IsODown && m.HeldBy != "" {
+	if m.IsODown && m.HeldBy != nil {
 		found.Add(CodeHeld, m.Subject, "failover blocked: %s", m.HeldBy)
 	}
 	if m.FailoverCommandFor >= time.Second {
@@ -59,8 +60,8 @@ func (s *Snapshot) findLostMaster(found *List) {
 // findDataRisks reports what a failover would lose, and whether there could be one.
 func (s *Snapshot) findDataRisks(found *List) {
 	m := &s.Master
-	if m.Loading != "" { // its replicas cannot connect, which is not their fault
-		found.Add(CodeLoading, m.Subject, "%s", m.Loading)
+	if m.IsLoading { // its replicas cannot connect, which is not their fault
+		found.Add(CodeLoading, m.Subject, "%s", refusal.Loading)
 	}
 	if !s.IsServing() {
 		return

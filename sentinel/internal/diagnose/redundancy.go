@@ -92,7 +92,7 @@ func (s *Snapshot) stepForDown(i *Instance) string {
 
 func (s *Snapshot) findTLSMismatches(found *List) {
 	check := func(i *Instance) {
-		if i.TLSError != "" {
+		if i.TLSError != nil {
 			found.Add(CodeTLSMismatch, i.Subject, "cannot connect: %s", i.TLSError).About(i.Address())
 		}
 	}

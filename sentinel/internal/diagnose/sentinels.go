@@ -68,15 +68,13 @@ func (s *Snapshot) findUnsignedPeers(found *List) {
 	for k := range s.Peers {
 		p := &s.Peers[k]
 		if !p.IsDown && p.IsVoter && p.UnsignedFor > s.helloWindow() {
-			found.Add(CodeUnsigned, p.Subject, "unsigned hello from %s %s", abbreviateID(p.Name), p.Address())
+			found.Add(CodeUnsigned, p.Subject, "unsigned hello from %s %s", ShortID(p.Name), p.Address())
 		}
 	}
 }
 
 // helloWindow is the time in which a Sentinel sends three hellos.
 func (s *Snapshot) helloWindow() time.Duration { return 3 * s.Sentinels.HelloPeriod }
-
-func abbreviateID(runID string) string { return runID[:min(8, len(runID))] }
 
 // findUnacknowledged reports each voter that has not acknowledged a command.
 //

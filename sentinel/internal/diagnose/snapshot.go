@@ -7,6 +7,7 @@ import (
 	"gosentinel/internal/rules/external"
 	"gosentinel/internal/rules/health"
 	"gosentinel/internal/rules/lostwrites"
+	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
 )
 
@@ -49,8 +50,8 @@ type Instance struct {
 	IsDown bool // SDOWN
 	// Failure is the last connection error. It is needed only for the master and for instances that are down.
 	Failure *status.ConnectionError
-	// TLSError is the error that keeps ending its connections, or "".
-	TLSError string
+	// TLSError is the error that keeps ending its connections, or nil.
+	TLSError refusal.Reason
 }
 
 // Server has the facts that the master and its replicas share.
@@ -99,9 +100,12 @@ type Master struct {
 	// Preferred is the address of a replica that outranks the master, or "". PreferredBy names the criterion.
 	Preferred, PreferredBy string
 
+	// IsLoading says that it rejects commands while it loads its data set.
+	IsLoading bool
+	// HeldBy is why no failover starts, or nil. It is needed only if IsODown.
+	HeldBy refusal.Reason
+
 	// The reasons below also appear in explanations or in the log. Each is "" if it does not apply.
-	Loading  string // why it rejects commands while it loads its data set
-	HeldBy   string // why no failover starts
 	Loss     string // what shows that it has restarted with less data
 	Obstacle string // why it cannot resume its role, if IsUnassigned
 }
@@ -173,7 +177,7 @@ type Settings struct {
 
 // IsServing reports whether the master is up, has replied to INFO and has loaded its data set.
 func (s *Snapshot) IsServing() bool {
-	return s.Master.Loading == "" && !s.Master.IsDown && s.Master.HasReported
+	return !s.Master.IsLoading && !s.Master.IsDown && s.Master.HasReported
 }
 
 // NeedsCandidate reports whether the master is serving, and Sentinel would have to replace it with a replica.

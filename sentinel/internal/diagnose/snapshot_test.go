@@ -12,6 +12,7 @@ import (
 	"gosentinel/internal/rules/external"
 	"gosentinel/internal/rules/health"
 	"gosentinel/internal/rules/lostwrites"
+	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
 )
 
@@ -152,7 +153,9 @@ func TestRedundancyFindings(t *testing.T) {
 			s.Peers[0].IsDown, s.Peers[0].SilentFor, s.Peers[0].IsVoter = true, StaleAfter, false
 		}),
 		when("claimed", func(s *Snapshot) { s.Replicas[0].IsClaimed, s.Replicas[0].Claims = true, 2 }, "claimed h2:6379: monitored as a master by 2 other Sentinels, …"),
-		when("TLS", func(s *Snapshot) { s.Peers[0].TLSError, s.Replicas[1].TLSError = "a", "b" }, "tls-mismatch h3:6379: cannot connect: b", "tls-mismatch peer-h2-id: cannot connect: a"),
+		when("TLS", func(s *Snapshot) {
+			s.Peers[0].TLSError, s.Replicas[1].TLSError = refusal.Quoted("a"), refusal.Quoted("b")
+		}, "tls-mismatch h3:6379: cannot connect: b", "tls-mismatch peer-h2-id: cannot connect: a"),
 	)
 }
 
@@ -160,14 +163,14 @@ func TestRedundancyFindings(t *testing.T) {
 func TestMasterFindings(t *testing.T) {
 	runSnapshotCases(t,
 		when("paused", func(s *Snapshot) { s.Master.HasPausedWrites = true }, "writes-paused mm: master h1:6379 has blocked writes for more than 15 s, …"),
-		when("held", func(s *Snapshot) { s.Master.IsODown, s.Master.HeldBy = true, "a limit" }, "held mm: failover blocked: a limit"),
-		when("held while up", func(s *Snapshot) { s.Master.HeldBy = "a limit" }),
+		when("held", func(s *Snapshot) { s.Master.IsODown, s.Master.HeldBy = true, refusal.Quoted("a limit") }, "held mm: failover blocked: a limit"),
+		when("held while up", func(s *Snapshot) { s.Master.HeldBy = refusal.Quoted("a limit") }),
 		when("stuck", func(s *Snapshot) { s.Master.FailoverCommandFor = 2 * time.Second }, "stuck-failover mm: … for 2 s, …"),
 		when("a quick FAILOVER", func(s *Snapshot) { s.Master.FailoverCommandFor = time.Second - 1 }),
 		when("lost data", func(s *Snapshot) { s.Master.Loss = "100% lost" }, "lost-master mm: 100% lost"),
 		when("accepted loss", func(s *Snapshot) { s.Master.Loss = AcceptedLoss("lost") }, "lost-master mm: lost. It was not replaced, …"),
 		when("doubt", func(s *Snapshot) { s.Master.Loss = ToleratedDoubt("signs") }, "lost-master mm: signs. That does not justify a failover, …"),
-		when("loading", func(s *Snapshot) { s.Master.Loading, s.Master.LacksCandidate = "loads", true }, "master-loading mm: loads"),
+		when("loading", func(s *Snapshot) { s.Master.IsLoading, s.Master.LacksCandidate = true, true }, "master-loading mm: "+refusal.Loading.String()),
 		when("down", func(s *Snapshot) { s.Master.IsDown, s.Master.HasNoGoodReplica = true, true }),
 		when("handover", func(s *Snapshot) { s.Master.Successor = "h2:6379" }, "handover mm: … replicates from h2:6379, …"),
 		when("no good replica", func(s *Snapshot) { s.Master.HasNoGoodReplica = true }, "few-good-replicas mm: the master has no good replica …"),

@@ -80,6 +80,14 @@ type TLSFailure struct {
 	IsMaster       bool
 }
 
+// WithRootCause puts cause, unless it is nil, before a verdict's sentence.
+func WithRootCause(sentence string, cause refusal.Reason) string {
+	if cause == nil {
+		return sentence
+	}
+	return cause.String() + "; " + sentence
+}
+
 // WithTLSCause adds the first TLS failure of a replica or peer to a verdict's sentence, which would otherwise only
 // say that the instance is down.
 func WithTLSCause(sentence string, failures []TLSFailure) string {

@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/internal/base/plural"
 	"gosentinel/quorum"
+	"gosentinel/sentinel/internal/disk"
 	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
 )
@@ -29,9 +30,9 @@ type Readiness struct {
 	Hold refusal.Reason
 
 	IsDiskStalled      bool
-	DiskProblem        string // why the configuration file cannot be written, or ""
-	IsDurabilityStrict bool   // a vote counts only once it is saved
-	UnsavedPeers       int    // usable peers that cannot save a vote
+	DiskProblem        disk.Problem
+	IsDurabilityStrict bool // a vote counts only once it is saved
+	UnsavedPeers       int  // usable peers that cannot save a vote
 
 	LastEpoch         quorum.Epoch
 	IsVotingSuspended bool // because the configuration file could not be written at startup
@@ -44,62 +45,148 @@ type Readiness struct {
 	GoodReplicas, MinGoodReplicas int
 }
 
+// obstacle is a reason why a failover could not succeed.
+type obstacle uint8
+
+// The obstacles, in the order of precedence.
+const (
+	obstacleNone obstacle = iota
+	obstacleTilt
+	obstacleImpairment
+	obstacleUnreachable
+	obstacleSyncImpairment
+	obstacleHold
+	obstacleTooFewSentinels
+	obstacleDiskStalled
+	obstacleDiskProblem
+	obstacleUnsavedPeers
+	obstacleMaxEpoch
+	obstacleVotingSuspended
+	obstacleDiscovery
+	obstacleSyncRisk
+	obstacleNoCandidate
+	obstacleFewGoodReplicas
+)
+
 // Verdict returns the verdict of a master that is up, and its sentence.
 func (r *Readiness) Verdict() (status.Verdict, string) {
-	if problem := r.serviceProblem(); problem != "" {
-		return status.VerdictNotReady, problem
+	if problem := r.serviceProblem(); problem != obstacleNone {
+		return status.VerdictNotReady, r.describe(problem)
 	}
-	obstacle := r.Obstacle()
-	switch {
+	switch first := r.firstObstacle(); {
 	case r.UsesLeases && r.Usable < quorum.Majority(r.Voters):
-		return status.VerdictNotReady, "the proxies cannot write, and no failover is possible: " + obstacle
-	case obstacle != "":
-		return status.VerdictNotReady, "up; not ready to fail over: " + obstacle
+		return status.VerdictNotReady, "the proxies cannot write, and no failover is possible: " + r.describe(first)
+	case first != obstacleNone:
+		return status.VerdictNotReady, "up; not ready to fail over: " + r.describe(first)
 	}
 	return status.VerdictReady, "up, ready to fail over to " + r.Candidate
 }
 
-// serviceProblem describes why clients may not be served now, or returns "".
-func (r *Readiness) serviceProblem() string {
-	return cmp.Or(refusal.Text(r.Impairment), refusal.Text(r.Unreachable), SyncImpairment(r.Sync, r.AllProxiesRefuse))
-}
-
 // Obstacle describes the first reason why a failover could not succeed, or returns "".
-func (r *Readiness) Obstacle() string {
-	if r.IsTilted {
-		return "TILT"
+func (r *Readiness) Obstacle() string { return r.describe(r.firstObstacle()) }
+
+// serviceProblem returns why clients may not be served now.
+func (r *Readiness) serviceProblem() obstacle {
+	switch {
+	case r.Impairment != nil:
+		return obstacleImpairment
+	case r.Unreachable != nil:
+		return obstacleUnreachable
+	case IsSyncImpaired(r.Sync, r.AllProxiesRefuse):
+		return obstacleSyncImpairment
 	}
-	return cmp.Or(r.serviceProblem(), refusal.Text(r.Hold), r.electionObstacle(), r.promotionObstacle())
+	return obstacleNone
 }
 
-func (r *Readiness) electionObstacle() string {
+func (r *Readiness) firstObstacle() obstacle {
+	switch problem := r.serviceProblem(); {
+	case r.IsTilted:
+		return obstacleTilt
+	case problem != obstacleNone:
+		return problem
+	case r.Hold != nil:
+		return obstacleHold
+	}
+	return cmp.Or(r.electionObstacle(), r.promotionObstacle())
+}
+
+func (r *Readiness) electionObstacle() obstacle {
 	switch {
 	case !r.canElect():
-		return r.shortfall()
+		return obstacleTooFewSentinels
 	case r.IsDiskStalled:
-		return "a configuration file write has stalled"
-	case r.IsDurabilityStrict && r.DiskProblem != "":
-		return "the configuration file cannot be written: " + r.DiskProblem
+		return obstacleDiskStalled
+	case r.IsDurabilityStrict && r.DiskProblem.Exists():
+		return obstacleDiskProblem
 	case r.IsDurabilityStrict && r.Usable-r.UnsavedPeers < r.Needed():
-		return plural.Count(r.UnsavedPeers, "other Sentinel") + " cannot save a vote"
+		return obstacleUnsavedPeers
 	case r.LastEpoch >= quorum.MaxEpoch:
-		return "the current epoch is at its maximum"
+		return obstacleMaxEpoch
 	case r.IsVotingSuspended:
-		return "the configuration file could not be written at startup"
+		return obstacleVotingSuspended
 	case r.IsDiscovering:
+		return obstacleDiscovery
+	}
+	return obstacleNone
+}
+
+func (r *Readiness) promotionObstacle() obstacle {
+	switch {
+	case r.Sync != nil && r.Sync.IsAtRisk && !r.Sync.NoSpare: // a lost spare does not block the next failover (O-120)
+		return obstacleSyncRisk
+	case r.Candidate == "":
+		return obstacleNoCandidate
+	case r.LacksGoodReplicas:
+		return obstacleFewGoodReplicas
+	}
+	return obstacleNone
+}
+
+func (r *Readiness) describe(o obstacle) string {
+	switch o {
+	case obstacleTilt:
+		return "TILT"
+	case obstacleImpairment:
+		return r.Impairment.String()
+	case obstacleUnreachable:
+		return r.Unreachable.String()
+	case obstacleSyncImpairment:
+		return SyncImpairment(r.Sync, r.AllProxiesRefuse)
+	case obstacleHold:
+		return r.Hold.String()
+	case obstacleTooFewSentinels:
+		return r.shortfall()
+	case obstacleDiskStalled:
+		return "a configuration file write has stalled"
+	case obstacleDiskProblem:
+		return "the configuration file cannot be written: " + r.DiskProblem.String()
+	case obstacleUnsavedPeers:
+		return plural.Count(r.UnsavedPeers, "other Sentinel") + " cannot save a vote"
+	case obstacleMaxEpoch:
+		return "the current epoch is at its maximum"
+	case obstacleVotingSuspended:
+		return "the configuration file could not be written at startup"
+	case obstacleDiscovery:
 		return "peer discovery is in progress"
+	case obstacleSyncRisk:
+		return r.Sync.Risk
+	case obstacleNoCandidate:
+		return "no replica can be promoted: " + r.Rejections
+	case obstacleFewGoodReplicas:
+		return fmt.Sprintf("%s, min-good-replicas is %d", plural.Count(r.GoodReplicas, "good replica"), r.MinGoodReplicas)
 	}
 	return ""
 }
 
-func (r *Readiness) promotionObstacle() string {
+// WriteRefusal says why a master or its proxies reject writes, or returns "". sync is nil while that mode is off.
+func WriteRefusal(impairment refusal.Reason, sync *status.SyncStatus, allProxiesRefuse, hasRejectedWrites bool) string {
 	switch {
-	case r.Sync != nil && r.Sync.Risk != "" && !r.Sync.NoSpare: // a lost spare does not block the next failover (O-120)
-		return r.Sync.Risk
-	case r.Candidate == "":
-		return "no replica can be promoted: " + r.Rejections
-	case r.LacksGoodReplicas:
-		return fmt.Sprintf("%s, min-good-replicas is %d", plural.Count(r.GoodReplicas, "good replica"), r.MinGoodReplicas)
+	case impairment != nil:
+		return impairment.String()
+	case IsSyncImpaired(sync, allProxiesRefuse) && !sync.IsSettling:
+		return SyncImpairment(sync, allProxiesRefuse)
+	case hasRejectedWrites:
+		return TooFewGoodReplicas
 	}
 	return ""
 }

@@ -17,7 +17,7 @@ var threeSentinels = Electorate{Voters: 3, Usable: 3, Quorum: 2}
 //
 // Rule: O-32.
 func TestReadinessNamesTheFirstObstacle(t *testing.T) {
-	r := Readiness{Electorate: threeSentinels, Candidate: "r:1", Sync: &status.SyncStatus{State: status.SyncActive, Risk: "a risk", NoSpare: true, Refusal: "NOAUTH"}}
+	r := Readiness{Electorate: threeSentinels, Candidate: "r:1", Sync: &status.SyncStatus{State: status.SyncActive, IsAtRisk: true, Risk: "a risk", NoSpare: true, Refusal: "NOAUTH"}}
 	verdict, sentence := r.Verdict()
 	require.Equal(t, status.VerdictReady, verdict)
 	require.Equal(t, "up, ready to fail over to r:1", sentence)
@@ -33,7 +33,7 @@ func TestReadinessNamesTheFirstObstacle(t *testing.T) {
 		{func() { r.LastEpoch = quorum.MaxEpoch }, "epoch is at its maximum"},
 		{func() { r.UnsavedPeers = 2 }, "epoch is at its maximum"},
 		{func() { r.IsDurabilityStrict = true }, "2 other Sentinels cannot save a vote"},
-		{func() { r.DiskProblem = "full" }, "cannot be written: full"},
+		{func() { r.DiskProblem.Error = "full" }, "cannot be written: full"},
 		{func() { r.IsDiskStalled = true }, "write has stalled"},
 		{func() { r.Usable = 1 }, "1 of 3 Sentinels usable, 2 needed"},
 		{func() { r.UsesLeases = true }, "the proxies cannot write, and no failover is possible: 1 of 3"},

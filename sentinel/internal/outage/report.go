@@ -118,11 +118,11 @@ func (r *Report) RefineCause(cause string) {
 func (r *Report) IsStartup() bool { return r.report.Startup }
 
 // IsMemberChange reports whether nothing but a change of a synchronous group's members has happened
-// so far. That is neither an outage nor a failover, so it must not be stored.
+// so far. That is neither an outage nor a failover, so it must not be stored. A possible loss has stored it already.
 //
 // Rule: O-122.
 func (r *Report) IsMemberChange() bool {
-	return r.mayChangeMembers && r.sdownAt == never && r.report.To == "" && r.report.Loss == "" && !r.isStored
+	return r.mayChangeMembers && r.sdownAt == never && r.report.To == "" && !r.isStored
 }
 
 // IsNegligible reports whether a recovery now would end an SDOWN that is too short to report.
