@@ -2,7 +2,6 @@ package sentinel
 
 import (
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -39,7 +38,7 @@ type redisCluster struct {
 	returnedAt      time.Duration // when a master last came back while others were down
 	lastDownAt      time.Duration // when a master last went down, or never
 	openChangedAt   time.Duration // when a node last reported a change in its open slots
-	members         map[nodeAddr]*member
+	members         cluster.Members
 	loggedProblems  problems.Set // limits repeated log lines about unusable replies
 	sweep           sweeper
 	seedError       string // why there is no view yet; "" once a reply was accepted
@@ -49,54 +48,9 @@ type redisCluster struct {
 	seedDialedAt  time.Duration    // when it was dialed
 	nextSeed      int              // counts the attempts, so that the seeds take turns
 	lastRunAt     time.Duration    // when act last did the periodic work, or never
-	bumps         epochBumps
+	bumps         cluster.Bumps
 	upkeep        upkeepState
 	pendingForget *forgetOperation // the CLUSTER FORGET in progress, or nil
-}
-
-// nodeAddr identifies a node's address without its host name, so that all names for it share one member.
-type nodeAddr struct {
-	ip   string
-	port int
-}
-
-// member is what the node at one address has reported, and when it was last sent each command. It is stored by
-// address because a switch replaces the instances of a shard. A time is never until its event has happened.
-type member struct {
-	id                    string        // the node ID that it reports for itself; "" if unknown
-	replacedSince         time.Duration // since when a different node than the expected one replies here; otherwise farAway
-	state                 cluster.Info  // its last CLUSTER INFO
-	stateAt               time.Duration // when that arrived
-	timeout               time.Duration // its cluster-node-timeout; 0 if unknown
-	mayServePartially     bool          // it may serve while slots have no owner: it is not known to require full coverage
-	settingsAt            time.Duration // when those two settings were last requested
-	electedAt             time.Duration // when it was seen to become a master
-	masterAt              time.Duration // when this Sentinel last switched its shard to another master
-	bumpedAt              time.Duration // when it last had a turn in bumpUnprovenOwners
-	misaddressedSince     time.Duration // since when it has needed an address repair; never if it needs none
-	repairedAt            time.Duration // when the last repair command for it was sent
-	nodesRequestedAt      time.Duration // when its list of nodes was last requested
-	nodesReportedAt       time.Duration // when it last sent that list
-	ownsSlots             bool          // it listed slots for itself there
-	followsSlotlessMaster bool          // it listed its own master without slots, so it has missed a switch
-
-	masterSlots    []cluster.Range     // the slots that it listed for its master
-	open           []cluster.Migration // its open slots
-	openReportedAt time.Duration       // when it last reported them
-	imports        uint64              // keys that it has received through MIGRATE
-	importsAt      time.Duration       // when it last reported that count
-	refusingSince  time.Duration       // since when it has reported that it refuses queries; never if it serves
-	foreignReplID  string              // its replication ID when it was found to have copied another node than the owner
-
-	migratesAtomically bool // its last CLUSTER INFO showed an atomic slot migration
-}
-
-// unknownMember is the state of a node that has reported nothing. It is assumed to serve without full coverage, because
-// that is the setting under which a takeover is more dangerous.
-var unknownMember = member{
-	replacedSince: farAway, mayServePartially: true,
-	stateAt: never, settingsAt: never, electedAt: never, masterAt: never, bumpedAt: never, misaddressedSince: never,
-	repairedAt: never, nodesRequestedAt: never, nodesReportedAt: never, openReportedAt: never, importsAt: never, refusingSince: never,
 }
 
 // shard is the additional state of a master that represents a shard of a cluster.
@@ -141,7 +95,7 @@ func (c *Core) addCluster(name string, seeds []conf.Endpoint, options conf.Optio
 
 func (c *Core) newCluster(name string, seeds []conf.Endpoint, options conf.Options) *redisCluster {
 	rc := &redisCluster{
-		name: name, seeds: seeds, members: map[nodeAddr]*member{},
+		name: name, seeds: seeds, members: cluster.Members{},
 		viewAt: never, viewRequestedAt: never, changedAt: never, lastDownAt: never, seedDialedAt: never, lastRunAt: never,
 	}
 	rc.upkeep = upkeepState{stableSince: never, moves: cluster.NewMovePacer(never)}
@@ -194,31 +148,11 @@ func (rc *redisCluster) shardOptions() conf.Options {
 	return o
 }
 
-// member returns what the node at an address has reported. It returns a copy and creates no entry, because read-only
-// queries run concurrently and must not change the core.
-func (rc *redisCluster) member(a replication.Addr) member {
-	if member := rc.members[nodeAddr{a.IP, a.Port}]; member != nil {
-		return *member
-	}
-	return unknownMember
-}
-
-// writableMember returns the writable entry for an address, and creates it if necessary.
-func (rc *redisCluster) writableMember(a replication.Addr) *member {
-	key := nodeAddr{a.IP, a.Port}
-	member := rc.members[key]
-	if member == nil {
-		member = new(unknownMember)
-		rc.members[key] = member
-	}
-	return member
-}
-
 // pruneMembers drops the entries of addresses that belong to no shard any more.
 func (rc *redisCluster) pruneMembers() {
-	known := map[nodeAddr]bool{}
-	rc.eachNode(func(i *instance) { known[nodeAddr{i.addr.IP, i.addr.Port}] = true })
-	maps.DeleteFunc(rc.members, func(a nodeAddr, _ *member) bool { return !known[a] })
+	known := make([]replication.Addr, 0, len(rc.members))
+	rc.eachNode(func(i *instance) { known = append(known, i.addr) })
+	rc.members.Keep(known)
 }
 
 // eachNode calls f for all nodes of all shards.
@@ -262,7 +196,7 @@ func (rc *redisCluster) due(*Core) time.Duration {
 
 // period is the interval of the periodic work. It is short while epochs are being raised, one node per period.
 func (rc *redisCluster) period() time.Duration {
-	if rc.bumps.isPending() {
+	if rc.bumps.IsPending() {
 		return tickPeriod
 	}
 	return time.Second
@@ -334,23 +268,23 @@ func (c *Core) handleSeedReply(rc *redisCluster, v resp.Value) {
 // Rule: CL-11.
 func (c *Core) pollClusterNode(i *instance) {
 	rc, now, cn := i.of.shard.of, c.now.Mono, &i.link.cmd
-	member, word := rc.writableMember(i.addr), i.link.commandName("CLUSTER")
+	member, word := rc.members.Writable(i.addr), i.link.commandName("CLUSTER")
 	// A replica's CLUSTER INFO is urgent only during an outage and while epochs are being raised.
-	if i.kind == kindMaster || now-member.stateAt >= viewPeriod || rc.hasMasterDown() || rc.bumps.isPending() {
+	if i.kind == kindMaster || now-member.StateAt >= viewPeriod || rc.hasMasterDown() || rc.bumps.IsPending() {
 		c.sendNow(cn, pending{kind: sendClusterInfo, inst: i}, []string{word, "INFO"})
 	}
 	isReachable := i.isUpAndConnected()
 	askNodes := rc.needsOwnReport(i, member, now) || isReachable && rc.shouldRefreshViewFrom(i, now)
 	if askNodes {
-		member.nodesRequestedAt = now
+		member.NodesRequestedAt = now
 		if isReachable { // otherwise another node must still refresh the view
 			rc.viewRequestedAt = now
 		}
 		c.sendNow(cn, pending{kind: sendClusterNodes, inst: i}, []string{word, "NODES"})
 	}
 	c.pollMigrations(i, askNodes)
-	if now-member.settingsAt >= settingsPollPeriod {
-		member.settingsAt = now
+	if now-member.SettingsAt >= settingsPollPeriod {
+		member.SettingsAt = now
 		c.sendNow(cn, pending{kind: sendClusterSettings, inst: i}, []string{i.link.commandName("CONFIG"), "GET", "cluster-*"})
 	}
 }
@@ -359,17 +293,17 @@ func (c *Core) pollClusterNode(i *instance) {
 func (i *instance) isUpAndConnected() bool { return !i.sdown && i.connected() }
 
 // needsOwnReport reports whether a decision depends on what i itself lists in CLUSTER NODES.
-func (rc *redisCluster) needsOwnReport(i *instance, member *member, now time.Duration) bool {
+func (rc *redisCluster) needsOwnReport(i *instance, member *cluster.Member, now time.Duration) bool {
 	m := i.of
 	if m.sdown {
 		// The node may be promoted, or may have been elected already.
-		predatesOutageOrConnection := member.nodesReportedAt <= max(m.sdownSince, i.link.cmd.dialedAt)
-		if predatesOutageOrConnection || now-member.nodesReportedAt >= max(time.Second, rc.pollPeriod(rc.sweep.down)) {
+		predatesOutageOrConnection := member.NodesReportedAt <= max(m.sdownSince, i.link.cmd.dialedAt)
+		if predatesOutageOrConnection || now-member.NodesReportedAt >= max(time.Second, rc.pollPeriod(rc.sweep.down)) {
 			return true
 		}
 	}
 	hasUnexpectedRole := (i.kind == kindMaster) != (i.role == replication.Master)                           // the cluster may have switched
-	awaitsRepair := member.misaddressedSince != never && member.nodesReportedAt <= member.misaddressedSince // a repair needs a fresh report
+	awaitsRepair := member.MisaddressedSince != never && member.NodesReportedAt <= member.MisaddressedSince // a repair needs a fresh report
 	return m.failover.state != stateNone || hasUnexpectedRole || awaitsRepair
 }
 
@@ -386,8 +320,8 @@ func (rc *redisCluster) shouldRefreshViewFrom(i *instance, now time.Duration) bo
 // isNextToPoll reports whether no reachable node has gone longer than i without a CLUSTER NODES poll. The nodes take turns
 // because their views differ: each suspects other nodes of having failed.
 func (rc *redisCluster) isNextToPoll(i *instance) bool {
-	asked := rc.member(i.addr).nodesRequestedAt
-	earlier := func(o *instance) bool { return o.isUpAndConnected() && rc.member(o.addr).nodesRequestedAt < asked }
+	asked := rc.members.At(i.addr).NodesRequestedAt
+	earlier := func(o *instance) bool { return o.isUpAndConnected() && rc.members.At(o.addr).NodesRequestedAt < asked }
 	return !slices.ContainsFunc(rc.shards, func(m *master) bool {
 		return earlier(&m.instance) || slices.ContainsFunc(m.replicas, func(r *replica) bool { return earlier(&r.instance) })
 	})
@@ -404,7 +338,7 @@ func (c *Core) handleNodeReply(i *instance, is sendKind, v resp.Value) {
 	}
 	switch is {
 	case sendClusterInfo:
-		c.handleClusterInfo(rc, rc.writableMember(i.addr), v)
+		c.handleClusterInfo(rc, rc.members.Writable(i.addr), v)
 	case sendClusterNodes:
 		c.handleClusterNodes(rc, i, v)
 	case sendClusterSelf:
@@ -412,8 +346,8 @@ func (c *Core) handleNodeReply(i *instance, is sendKind, v resp.Value) {
 	case sendClusterImports:
 		c.handleImportCount(rc, i, v)
 	case sendClusterSettings:
-		member := rc.writableMember(i.addr)
-		member.timeout, member.mayServePartially = cluster.ParseSettings(v, member.timeout, maxDuration)
+		member := rc.members.Writable(i.addr)
+		member.Timeout, member.MayServePartially = cluster.ParseSettings(v, member.Timeout, maxDuration)
 	case sendClusterOrder:
 		c.handleClusterFailoverReply(i, v)
 	case sendClusterBumpEpoch:
@@ -424,24 +358,16 @@ func (c *Core) handleNodeReply(i *instance, is sendKind, v resp.Value) {
 }
 
 // handleClusterInfo records a CLUSTER INFO reply. Any change in it prompts a refresh of the view.
-func (c *Core) handleClusterInfo(rc *redisCluster, member *member, v resp.Value) {
+func (c *Core) handleClusterInfo(rc *redisCluster, member *cluster.Member, v resp.Value) {
 	state, ok := cluster.ParseInfo(v.Str)
 	if !ok {
 		return
 	}
-	if member.stateAt != never && state != member.state {
-		rc.changedAt = c.now.Mono
-	}
 	// The decisions for failed shards depend on the node's cluster_state, and wait for its first reply in an outage.
-	wasAwaited := rc.hasMasterDown() && member.stateAt <= rc.lastDownAt
-	affectsDecisions := state.OK != member.state.OK || wasAwaited
-	member.state, member.stateAt = state, c.now.Mono
-	member.migratesAtomically = cluster.HasAtomicMigration(v.Str)
-	// Without full coverage a node reports ok, and still answers CLUSTERDOWN for slots that have no owner.
-	if state.OK && state.Covered == cluster.Slots {
-		member.refusingSince = never
-	} else if member.refusingSince == never {
-		member.refusingSince = c.now.Mono
+	wasAwaited := rc.hasMasterDown() && member.StateAt <= rc.lastDownAt
+	affectsDecisions := state.OK != member.State.OK || wasAwaited
+	if member.RecordInfo(state, v.Str, c.now.Mono) {
+		rc.changedAt = c.now.Mono
 	}
 	if affectsDecisions {
 		c.sweepFailedShards(rc)
@@ -505,17 +431,12 @@ func (c *Core) handleClusterNodes(rc *redisCluster, i *instance, v resp.Value) {
 // recordOwnReport records what i lists for itself and its master in CLUSTER NODES. It reports whether failed shards must be
 // re-evaluated: the report has changed, or is the first on this connection or since the shard's master went down.
 func (rc *redisCluster) recordOwnReport(i *instance, nodes []cluster.Node, now time.Duration) bool {
-	me := cluster.Self(nodes)
-	if i == nil || me == nil {
+	if i == nil || cluster.Self(nodes) == nil {
 		return false
 	}
-	member := rc.writableMember(i.addr)
-	before := *member
-	member.id, member.nodesReportedAt, member.ownsSlots, member.followsSlotlessMaster = me.ID, now, me.Owns(), cluster.FollowsNobody(nodes)
-	member.masterSlots = cluster.MasterSlots(nodes)
-	hasChanged := before.id != member.id || before.ownsSlots != member.ownsSlots || before.followsSlotlessMaster != member.followsSlotlessMaster ||
-		!slices.Equal(before.masterSlots, member.masterSlots)
-	return hasChanged || before.nodesReportedAt <= max(i.link.cmd.dialedAt, i.of.sdownSince)
+	member := rc.members.Writable(i.addr)
+	isFirst := member.NodesReportedAt <= max(i.link.cmd.dialedAt, i.of.sdownSince)
+	return member.RecordOwnReport(nodes, now) || isFirst
 }
 
 // rebuildClusterView rebuilds the view after the merged reports have changed.

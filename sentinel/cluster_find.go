@@ -16,7 +16,7 @@ func (c *Core) findShard(m *master, found *diagnose.List) {
 	rc, at := m.shard.of, m.announcedInstance()
 	s := diagnose.Shard{
 		ShardRef: c.shardRef(m), Subject: c.subject(&m.instance), Host: c.hostOf(&m.instance), Replicas: len(m.replicas),
-		IsRefusing: !at.sdown && rc.member(at.addr).refusingSince != never, Interruption: c.interruptionAt(at),
+		IsRefusing: !at.sdown && rc.members.At(at.addr).RefusingSince != never, Interruption: c.interruptionAt(at),
 	}
 	if m.odown && m.failover.state == stateNone {
 		s.DownFor, s.NodeTimeout = c.now.Mono-m.odownSince, c.decider(rc).Timeout()
@@ -53,9 +53,9 @@ func (c *Core) findClusterWide(rc *redisCluster, found *diagnose.List) {
 		facts.Migrations = c.migrations(rc)
 	}
 	// Brief disagreements are normal while the cluster bus spreads a change.
-	hasLasted := func(since time.Duration) bool { return since != never && c.now.Mono-since >= clusterFaultGrace }
+	hasLasted := func(since time.Duration) bool { return since != never && c.now.Mono-since >= cluster.FaultGrace }
 	rc.eachNode(func(at *instance) {
-		if hasLasted(rc.member(at.addr).misaddressedSince) {
+		if hasLasted(rc.members.At(at.addr).MisaddressedSince) {
 			facts.Misaddressed = append(facts.Misaddressed, c.clusterNode(rc, at))
 		}
 		if n := rc.nodeAt(at.addr); n != nil && n.Missing && !at.sdown {
@@ -65,7 +65,7 @@ func (c *Core) findClusterWide(rc *redisCluster, found *diagnose.List) {
 	// During an outage, warnings about the next failure would only distract.
 	if !rc.hasMasterDown() {
 		for _, at := range rc.refusingMasters() {
-			if since := rc.member(at.addr).refusingSince; hasLasted(since) && c.interruptionAt(at) == nil {
+			if since := rc.members.At(at.addr).RefusingSince; hasLasted(since) && c.interruptionAt(at) == nil {
 				facts.Refusing = append(facts.Refusing, diagnose.RefusingMaster{Subject: c.subject(at), For: c.now.Mono - since})
 			}
 		}
@@ -135,7 +135,7 @@ func (c *Core) interruption(rc *redisCluster, at *instance, open cluster.Migrati
 // interruptionAt returns the first interruption that a master reports, or nil.
 func (c *Core) interruptionAt(master *instance) (first *diagnose.Interruption) {
 	rc := master.of.shard.of
-	if len(rc.member(master.addr).open) == 0 {
+	if len(rc.members.At(master.addr).Open) == 0 {
 		return nil
 	}
 	rc.eachOpenSlot(func(at *instance, open cluster.Migration, _ []string) {
@@ -152,7 +152,7 @@ func (c *Core) migrations(rc *redisCluster) diagnose.Migrations {
 	for _, m := range rc.shards {
 		at := m.announcedInstance()
 		all.IsInterrupted = all.IsInterrupted || c.interruptionAt(at) != nil
-		if !at.sdown && (rc.member(at.addr).migratesAtomically || cluster.HasAtomicMigration(at.infoText)) {
+		if !at.sdown && (rc.members.At(at.addr).MigratesAtomically || cluster.HasAtomicMigration(at.infoText)) {
 			all.Atomic = append(all.Atomic, c.replicaName(at.addr))
 		}
 	}

@@ -33,10 +33,10 @@ func (rc *redisCluster) pollPeriod(n int) time.Duration {
 // Rule: CL-41, CL-42.
 func (c *Core) pollMigrations(i *instance, askedNodes bool) {
 	rc, now, cn := i.of.shard.of, c.now.Mono, &i.link.cmd
-	member := rc.writableMember(i.addr)
+	member := rc.members.Writable(i.addr)
 	// A promotion waits for a count from after the master's SDOWN, so that query ignores the rate limit.
-	isAwaited := i.of.sdown && member.importsAt <= i.of.sdownSince
-	if i.kind == kindReplica && (now-member.importsAt >= time.Second || isAwaited) {
+	isAwaited := i.of.sdown && member.ImportsAt <= i.of.sdownSince
+	if i.kind == kindReplica && (now-member.ImportsAt >= time.Second || isAwaited) {
 		c.sendNow(cn, pending{kind: sendClusterImports, inst: i}, []string{i.link.commandName("INFO"), "commandstats"})
 	}
 	if askedNodes || i.kind != kindMaster && i.role != replication.Master {
@@ -44,10 +44,10 @@ func (c *Core) pollMigrations(i *instance, askedNodes bool) {
 	}
 	period := rc.pollPeriod(len(rc.shards))
 	// A master is exempt from the budget during a migration, and until it has reported after an SDOWN or an import.
-	if len(member.open) > 0 || member.openReportedAt <= max(rc.lastDownAt, i.of.shard.importedAt) {
+	if len(member.Open) > 0 || member.OpenReportedAt <= max(rc.lastDownAt, i.of.shard.importedAt) {
 		period = min(period, 10*rc.sweepPeriod())
 	}
-	if now-member.openReportedAt >= period {
+	if now-member.OpenReportedAt >= period {
 		c.sendNow(cn, pending{kind: sendClusterSelf, inst: i}, []string{i.link.commandName("CLUSTER"), "NODES"})
 	}
 }
@@ -68,13 +68,13 @@ func (c *Core) handleOwnLine(rc *redisCluster, i *instance, v resp.Value) {
 
 // noteOpenSlots records the migrations that a node has just reported. They are kept while the node is down.
 func (c *Core) noteOpenSlots(rc *redisCluster, i *instance, open []cluster.Migration) {
-	member := rc.writableMember(i.addr)
-	changed := !slices.Equal(member.open, open)
+	member := rc.members.Writable(i.addr)
+	changed := !slices.Equal(member.Open, open)
 	if changed {
 		rc.openChangedAt = c.now.Mono
 	}
-	awaited := member.openReportedAt <= rc.lastDownAt // promotions wait for the first report after a master's SDOWN
-	member.open, member.openReportedAt = open, c.now.Mono
+	awaited := member.OpenReportedAt <= rc.lastDownAt // promotions wait for the first report after a master's SDOWN
+	member.Open, member.OpenReportedAt = open, c.now.Mono
 	if rc.hasMasterDown() && (changed || awaited) {
 		c.sweepFailedShards(rc)
 	}
@@ -85,11 +85,9 @@ func (c *Core) noteOpenSlots(rc *redisCluster, i *instance, open []cluster.Migra
 //
 // Rule: CL-42.
 func (c *Core) handleImportCount(rc *redisCluster, i *instance, v resp.Value) {
-	m, member := i.of, rc.writableMember(i.addr)
-	awaited := member.importsAt <= m.sdownSince
-	imports := cluster.ImportedKeys(v.Str)
-	grew := imports > 0 && imports != member.imports
-	member.imports, member.importsAt = imports, c.now.Mono
+	m, member := i.of, rc.members.Writable(i.addr)
+	awaited := member.ImportsAt <= m.sdownSince
+	grew := member.RecordImports(v.Str, c.now.Mono)
 	if grew {
 		m.shard.importedAt = c.now.Mono
 		c.requestInfoNow(&m.instance)
@@ -106,8 +104,8 @@ func (c *Core) handleImportCount(rc *redisCluster, i *instance, v resp.Value) {
 // Rule: CL-41.
 func (rc *redisCluster) eachOpenSlot(f func(at *instance, open cluster.Migration, owners []string)) {
 	rc.eachNode(func(i *instance) {
-		member, m := rc.members[nodeAddr{i.addr.IP, i.addr.Port}], i.of
-		if member == nil || len(member.open) == 0 {
+		member, m := rc.members.Find(i.addr), i.of
+		if member == nil || len(member.Open) == 0 {
 			return
 		}
 		n := rc.nodeAt(i.addr)
@@ -118,7 +116,7 @@ func (rc *redisCluster) eachOpenSlot(f func(at *instance, open cluster.Migration
 		if n.ID != m.shard.owner && !reportsForMaster {
 			return
 		}
-		for _, open := range member.open {
+		for _, open := range member.Open {
 			if owners := rc.view.Ends(n.ID, open); owners != nil {
 				f(i, open, owners)
 			}
@@ -153,7 +151,7 @@ func (c *Core) promotionRisks(rc *redisCluster, down []*master) map[*master]*clu
 	// A migration that is already known does not account for them, because a second one may have begun.
 	var unseen *cluster.Risk
 	for _, m := range down {
-		if len(down) > 1 && unseen == nil && m.shard.importedAt > rc.member(m.addr).openReportedAt {
+		if len(down) > 1 && unseen == nil && m.shard.importedAt > rc.members.At(m.addr).OpenReportedAt {
 			unseen = &cluster.Risk{Kind: cluster.RiskUnseenMigration, Source: m.name, Known: migrating[m.shard.owner]}
 		}
 	}
@@ -178,12 +176,12 @@ func (c *Core) promotionRisks(rc *redisCluster, down []*master) map[*master]*clu
 func (c *Core) slotMismatch(m *master) *cluster.Risk {
 	rc := m.shard.of
 	for _, r := range m.replicas {
-		n, member := rc.nodeAt(r.addr), rc.member(r.addr)
+		n, member := rc.nodeAt(r.addr), rc.members.At(r.addr)
 		// Only a recent report of a reachable replica of the owner counts. followsWrongMaster rejects the replicas that are behind.
-		if n == nil || n.Of != m.shard.owner || r.sdown || member.followsSlotlessMaster || member.nodesReportedAt <= m.sdownSince {
+		if n == nil || n.Of != m.shard.owner || r.sdown || member.FollowsSlotlessMaster || member.NodesReportedAt <= m.sdownSince {
 			continue
 		}
-		if s := rc.view.ShardOf(n.Of); s != nil && member.masterSlots != nil && !slices.Equal(s.Slots, member.masterSlots) {
+		if s := rc.view.ShardOf(n.Of); s != nil && member.MasterSlots != nil && !slices.Equal(s.Slots, member.MasterSlots) {
 			return &cluster.Risk{Kind: cluster.RiskOutdatedSlots, Source: r.name}
 		}
 	}
@@ -261,7 +259,7 @@ func (rc *redisCluster) collectReplIDs() replIDs {
 //
 // Rule: CL-43.
 func (s *shard) mayHoldOtherShard(r *replica) bool {
-	foreignID := s.of.member(r.addr).foreignReplID
+	foreignID := s.of.members.At(r.addr).ForeignReplID
 	if r.copiedOtherNode() || (foreignID != "" && foreignID == r.info.ReplID) {
 		return true
 	}
@@ -286,7 +284,7 @@ func (c *Core) firstUnpolledNode(rc *redisCluster, down []*master) string {
 	for _, m := range down {
 		since = max(since, m.sdownSince)
 		for _, r := range m.replicas {
-			if r.isUpAndConnected() && (rc.member(r.addr).importsAt <= m.sdownSince || !r.reportedOnThisConnection()) {
+			if r.isUpAndConnected() && (rc.members.At(r.addr).ImportsAt <= m.sdownSince || !r.reportedOnThisConnection()) {
 				return r.name
 			}
 		}
@@ -298,7 +296,7 @@ func (c *Core) firstUnpolledNode(rc *redisCluster, down []*master) string {
 		if owner := rc.view.Node(m.shard.owner); owner != nil && mayHaveSwitched && m.findReplica(owner.Addr) != nil {
 			at = owner.Addr
 		}
-		if rc.member(at).openReportedAt <= since && (!m.sdown || c.successor(m) != nil) {
+		if rc.members.At(at).OpenReportedAt <= since && (!m.sdown || c.successor(m) != nil) {
 			return c.replicaName(at)
 		}
 	}

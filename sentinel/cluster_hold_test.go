@@ -105,7 +105,7 @@ func TestSelectionWaitsForNodeWithMoreData(t *testing.T) {
 		x.infoAt, x.link.lastOK, x.link.cmd.state, x.role = now, now, connUp, replication.Replica
 		x.info.Offset = int64(10 + k)
 	}
-	rc.writableMember(m.replicas[0].addr).nodesReportedAt = now
+	rc.members.Writable(m.replicas[0].addr).NodesReportedAt = now
 	m.sdown, m.sdownSince = true, now-time.Second
 	m.failover = failover{state: stateSelectSlave, stateSince: now - time.Second, electedAt: now - time.Second}
 	require.Equal(t, m.replicas[0], r.c.decision(m).replica())
@@ -120,12 +120,13 @@ func TestEpochIsRaisedOnlyAfterTakeoverIsKnown(t *testing.T) {
 	r := clusterOf(t)
 	rc := r.c.clusters[0]
 	r.hears(nodesText(4, 4))
-	rc.bumps.promoted = []replication.Addr{r.c.byName["drx/0"].replicas[0].addr}
+	rc.bumps.Add(r.c.byName["drx/0"].replicas[0].addr)
 	next := r.c.byName["drx/5461"]
 	next.link.cmd.state = connUp
-	rc.writableMember(next.addr).state.CurrentEpoch = 3
+	rc.members.Writable(next.addr).State.CurrentEpoch = 3
 	require.NotPanics(t, func() { r.c.bumpNextEpoch(rc) })
-	require.Equal(t, next.addr, rc.bumps.todo[0], "it is still waiting for its turn")
+	waiting, _ := rc.bumps.Next()
+	require.Equal(t, next.addr, waiting, "it is still waiting for its turn")
 }
 
 // The target of one migration starts to import a second slot, and fails together with its source.

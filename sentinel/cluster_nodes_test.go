@@ -107,7 +107,7 @@ func TestNodesCalledByTheirNames(t *testing.T) {
 	}
 	for _, at := range []string{"10.0.0.4:6379", "Redis4:6379"} {
 		rc.template.options.ClusterShards = []conf.Pair{{Key: at, Value: "m1"}}
-		require.Equal(t, "m1", rc.label(&rc.view.Shards[0]))
+		require.Equal(t, rc.name+"/m1", rc.naming().Name(rc.view, &rc.view.Shards[0]))
 		moves := r.c.placementMoves(rc)
 		require.Len(t, moves, 1, at)
 		require.Equal(t, "10.0.0.4:6379", moves[0].To)

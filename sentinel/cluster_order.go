@@ -114,8 +114,8 @@ func (c *Core) shardSwitchoverRefusal(m *master, r *replica) refusal.Reason {
 		return refusal.Quoted("ERR " + why.String())
 	}
 	rc := m.shard.of
-	member, timeout := rc.member(r.addr), c.outlook(rc).Timeout()
-	left := max(member.electedAt+4*timeout, member.masterAt+timeout/2) + time.Second - c.now.Mono
+	member, timeout := rc.members.At(r.addr), c.outlook(rc).Timeout()
+	left := max(member.ElectedAt+4*timeout, member.MasterAt+timeout/2) + time.Second - c.now.Mono
 	if left <= 0 {
 		return nil
 	}
@@ -139,8 +139,8 @@ func (c *Core) blockingMigration(m *master) (why *cluster.SwitchoverRefusal) {
 // owner of the slots may have changed.
 func (c *Core) handleNodeRoleChange(i *instance, role replication.Role) {
 	// A master that is seen for the first time may have been elected long ago.
-	if member := i.of.shard.of.writableMember(i.addr); role == replication.Master && (i.kind == kindReplica || member.masterAt != never) {
-		member.electedAt = c.now.Mono
+	if member := i.of.shard.of.members.Writable(i.addr); role == replication.Master && (i.kind == kindReplica || member.MasterAt != never) {
+		member.ElectedAt = c.now.Mono
 	}
 	c.requestInfoNow(i)
 	c.sweepClusterOf(i.of)
@@ -160,13 +160,13 @@ func (c *Core) bumpUnprovenOwners(rc *redisCluster) {
 			continue
 		}
 		for _, r := range m.replicas {
-			if !m.hasUnprovenOwner(r) || c.now.Mono-rc.member(r.addr).bumpedAt < time.Second {
+			if !m.hasUnprovenOwner(r) || c.now.Mono-rc.members.At(r.addr).BumpedAt < time.Second {
 				continue
 			}
-			rc.writableMember(r.addr).bumpedAt = c.now.Mono
+			rc.members.Writable(r.addr).BumpedAt = c.now.Mono
 			c.bumpUnprovenOwner(m, r, rc.nodeAt(r.addr).Epoch)
 			// r already accepts writes, which another candidate would discard, so the attempt waits longer for it.
-			if f := &m.failover; m.hasSentTakeover(r) && f.promoted == r && c.now.Mono-m.shard.takeoverSentAt < epochSpreadTimeout {
+			if f := &m.failover; m.hasSentTakeover(r) && f.promoted == r && c.now.Mono-m.shard.takeoverSentAt < cluster.EpochSpreadTimeout {
 				f.restartPromotionWait(c.now.Mono)
 				c.touch(&m.node)
 			}
@@ -205,7 +205,7 @@ func (m *master) hasSentTakeover(r *replica) bool {
 // to reach some of them.
 func (c *Core) bumpUnprovenOwner(m *master, r *replica, epoch uint64) {
 	rc, at := m.shard.of, &r.instance
-	if rc.member(r.addr).state.CurrentEpoch <= epoch {
+	if rc.members.At(r.addr).State.CurrentEpoch <= epoch {
 		rc.eachNode(func(i *instance) {
 			n := rc.nodeAt(i.addr)
 			if n == nil || !i.isUpAndConnected() || i == &r.instance {
@@ -214,12 +214,12 @@ func (c *Core) bumpUnprovenOwner(m *master, r *replica, epoch uint64) {
 			if i.role != replication.Replica && !rc.view.Owns(n.ID) {
 				return // a higher epoch could give it the slots of another node
 			}
-			last, other := rc.member(i.addr).bumpedAt, rc.member(at.addr).bumpedAt
+			last, other := rc.members.At(i.addr).BumpedAt, rc.members.At(at.addr).BumpedAt
 			if last < other || last == other && i.role == replication.Replica {
 				at = i
 			}
 		})
-		rc.writableMember(at.addr).bumpedAt = c.now.Mono
+		rc.members.Writable(at.addr).BumpedAt = c.now.Mono
 	}
 	c.requestInfoNow(&r.instance) // to learn which epoch it knows afterwards
 	c.logLine(event.LevelWarning, "Shard '"+m.name+"': CLUSTER BUMPEPOCH to "+c.replicaName(at.addr)+": "+r.name+" took over with an outdated epoch")
@@ -232,33 +232,13 @@ func (c *Core) shardRetryPause(rc *redisCluster) time.Duration {
 	return 2*c.outlook(rc).Timeout() + time.Second
 }
 
-// epochBumps is the state of the epoch bumps that follow takeovers. A takeover's epoch is one above the highest that its
-// node knows. A former master whose epoch rose unnoticed could return with an equal one and reclaim its slots with old
-// data. After the last takeover, the other masters and then the promoted nodes therefore get CLUSTER BUMPEPOCH in turn.
-//
-// Rule: CL-37.
-type epochBumps struct {
-	promoted []replication.Addr // the nodes that have taken over by this Sentinel's order
-	todo     []replication.Addr // the nodes still to be raised, in order; nil until that is planned
-	epoch    uint64             // the epoch that the next node must know of first
-	since    time.Duration      // when the wait for that began
-}
-
-// isPending reports whether epochs remain to be raised.
-func (bumps *epochBumps) isPending() bool { return len(bumps.promoted) > 0 }
-
-// epochSpreadTimeout is how long a node may take to learn of another node's epoch.
-const epochSpreadTimeout = 5 * time.Second
-
 // scheduleEpochBumps schedules the epoch bumps if r was promoted by TAKEOVER. Bumps that are in progress start over, so that r
 // is included.
 func (c *Core) scheduleEpochBumps(m *master, r *replica) {
 	if m.shard == nil || !m.failover.isTakeover {
 		return
 	}
-	bumps := &m.shard.of.bumps
-	bumps.promoted = append(bumps.promoted, r.addr)
-	bumps.todo = nil
+	m.shard.of.bumps.Add(r.addr)
 	c.touch(m.shard.of)
 }
 
@@ -267,42 +247,41 @@ func (c *Core) scheduleEpochBumps(m *master, r *replica) {
 func (c *Core) bumpNextEpoch(rc *redisCluster) {
 	bumps := &rc.bumps
 	awaitsFailover := func(m *master) bool { return m.failover.state != stateNone || m.odown && c.hasEligibleReplica(m) }
-	if !bumps.isPending() || slices.ContainsFunc(rc.shards, awaitsFailover) {
+	if !bumps.IsPending() || slices.ContainsFunc(rc.shards, awaitsFailover) {
 		return
 	}
-	if bumps.todo == nil {
-		bumps.todo, bumps.epoch, bumps.since = rc.bumpOrder(c), 0, c.now.Mono
+	if !bumps.IsPlanned() {
+		bumps.Plan(rc.otherNodesToBump(c), c.now.Mono)
 		// The first node must know the epochs of the takeovers, or it would only draw level with them.
-		for _, a := range bumps.promoted {
+		for _, a := range bumps.Promoted() {
 			if n := rc.nodeAt(a); n != nil {
-				bumps.epoch = max(bumps.epoch, n.Epoch)
+				bumps.Require(n.Epoch)
 			}
 		}
 	}
-	if len(bumps.todo) == 0 {
-		*bumps = epochBumps{}
+	next, found := bumps.Next()
+	if !found {
+		*bumps = cluster.Bumps{}
 		return
 	}
-	i := rc.instanceAt(bumps.todo[0])
+	i := rc.instanceAt(next)
 	if i == nil || !i.isUpAndConnected() {
-		bumps.todo = bumps.todo[1:]
+		bumps.Skip()
 		return
 	}
-	// A node rises above the previous one only if it knows that one's epoch.
-	if rc.member(i.addr).state.CurrentEpoch < bumps.epoch && c.now.Mono-bumps.since < epochSpreadTimeout {
+	if !bumps.TryRaise(rc.members.At(i.addr).State.CurrentEpoch, c.now.Mono) {
 		c.requestInfoNow(i)
 		return
 	}
-	bumps.todo, bumps.since = bumps.todo[1:], c.now.Mono
 	c.sendNow(&i.link.cmd, pending{kind: sendClusterBumpEpoch, inst: i}, []string{i.link.commandName("CLUSTER"), "BUMPEPOCH"})
 }
 
-// bumpOrder lists the nodes whose epochs are to be raised, in order. The promoted nodes come last, to end up highest.
-func (rc *redisCluster) bumpOrder(c *Core) (todo []replication.Addr) {
+// otherNodesToBump lists the nodes whose epochs are to be raised before those of the promoted nodes.
+func (rc *redisCluster) otherNodesToBump(c *Core) (todo []replication.Addr) {
 	for _, m := range rc.shards {
 		a := m.announcedAddr()
 		// A master that was reset is still listed as an owner elsewhere. A new epoch would take the slots from the real one.
-		if rc.ownsAt(a) && c.nodeLiveness(m.announcedInstance()) == cluster.Up && !slices.ContainsFunc(rc.bumps.promoted, a.Same) {
+		if rc.ownsAt(a) && c.nodeLiveness(m.announcedInstance()) == cluster.Up && !slices.ContainsFunc(rc.bumps.Promoted(), a.Same) {
 			todo = append(todo, a)
 		}
 	}
@@ -312,7 +291,7 @@ func (rc *redisCluster) bumpOrder(c *Core) (todo []replication.Addr) {
 			todo = append(todo, i.addr)
 		}
 	})
-	return append(todo, rc.bumps.promoted...)
+	return todo
 }
 
 // instanceAt returns the monitored node at an address, or nil if no shard has one there.
@@ -332,5 +311,5 @@ func (c *Core) handleBumpReply(rc *redisCluster, v resp.Value) {
 		c.logLine(event.LevelWarning, "Cluster '"+rc.name+"': CLUSTER BUMPEPOCH was refused: "+problems.Printable(v.Str))
 		return
 	}
-	rc.bumps.epoch = max(rc.bumps.epoch, epoch)
+	rc.bumps.Require(epoch)
 }

@@ -84,18 +84,18 @@ func (c *Core) outlook(rc *redisCluster) *cluster.Outlook {
 	}
 	replies := stateReplies{newest: never, oldest: farAway, newestOK: never}
 	rc.eachNode(func(i *instance) {
-		member := rc.member(i.addr)
-		o.NodeTimeout = max(o.NodeTimeout, member.timeout)
+		member := rc.members.At(i.addr)
+		o.NodeTimeout = max(o.NodeTimeout, member.Timeout)
 		switch c.nodeLiveness(i) {
 		case cluster.Silent:
-			o.Partial = o.Partial || member.mayServePartially
+			o.Partial = o.Partial || member.MayServePartially
 		case cluster.Up:
-			replies.newest = max(replies.newest, member.stateAt)
+			replies.newest = max(replies.newest, member.StateAt)
 			if i.isUpAndConnected() && !i.link.lacksPong {
-				replies.oldest = min(replies.oldest, member.stateAt)
+				replies.oldest = min(replies.oldest, member.StateAt)
 			}
-			if member.state.OK && member.stateAt > replies.newestOK {
-				replies.newestOK, replies.witness = member.stateAt, c.replicaName(i.addr)
+			if member.State.OK && member.StateAt > replies.newestOK {
+				replies.newestOK, replies.witness = member.StateAt, c.replicaName(i.addr)
 			}
 		}
 	})
@@ -131,7 +131,7 @@ func (c *Core) shardOutlook(m *master) cluster.Lookout {
 	isBackingOff := m.election.pauseAfterFailure && m.election.pauseUntil > c.now.Mono
 	s := cluster.Lookout{
 		Name: m.name, Master: c.nodeLiveness(at), SilentAt: m.sdownSince - m.shortestSilence(),
-		HeardAt: min(m.link.lastReply, rc.replacedAt(m.addr)), // replies of another node at its address do not count
+		HeardAt: min(m.link.lastReply, rc.members.ReplacedAt(m.addr)), // replies of another node at its address do not count
 		Lost:    lost, Stranded: m.shard.stranded,
 		Promising: lost && c.hasEligibleReplica(m) && !isBackingOff, Doubtful: c.mayBeUnreachable(at),
 	}

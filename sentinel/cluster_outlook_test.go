@@ -19,9 +19,9 @@ func respondingCluster(t *testing.T) (*Core, *redisCluster, *master) {
 	rc := c.clusters[0]
 	rc.eachNode(func(i *instance) {
 		markResponding(c, i)
-		node := rc.writableMember(i.addr)
-		node.state.OK = true
-		node.stateAt = c.now.Mono
+		node := rc.members.Writable(i.addr)
+		node.State.OK = true
+		node.StateAt = c.now.Mono
 	})
 	return c, rc, c.byName["drx/0"]
 }
@@ -61,9 +61,9 @@ func TestTakeoverAwaitsTheStateOfEveryReachableNode(t *testing.T) {
 		m.sdownSince = c.now.Mono - time.Millisecond
 		require.True(t, c.outlook(rc).Shards[0].Answered)
 
-		late := rc.writableMember(c.byName["drx/5461"].addr)
-		late.state.OK = wasOK
-		late.stateAt = m.sdownSince - time.Second
+		late := rc.members.Writable(c.byName["drx/5461"].addr)
+		late.State.OK = wasOK
+		late.StateAt = m.sdownSince - time.Second
 		require.False(t, c.outlook(rc).Shards[0].Answered, "last state was ok: %v", wasOK)
 	}
 }
@@ -105,7 +105,7 @@ func TestEpochOfMasterWithoutSlotsIsNotRaised(t *testing.T) {
 		c.now.Mono += time.Second
 		c.bumpUnprovenOwner(m, m.replicas[0], 1)
 	}
-	require.Equal(t, never, rc.member(reset.addr).bumpedAt)
+	require.Equal(t, never, rc.members.At(reset.addr).BumpedAt)
 }
 
 // Rule: CL-36.
@@ -115,13 +115,13 @@ func TestReconnectedNodeMustReportItsMasterAgain(t *testing.T) {
 	m.sdownSince = c.now.Mono - time.Second
 	rc.viewRequestedAt = c.now.Mono
 	r := m.replicas[0]
-	rc.writableMember(r.addr).nodesReportedAt = c.now.Mono - 2*time.Millisecond
+	rc.members.Writable(r.addr).NodesReportedAt = c.now.Mono - 2*time.Millisecond
 	require.True(t, c.hasFreshInfo(m, r))
 
 	r.link.cmd.dialedAt = c.now.Mono - time.Millisecond
 	require.False(t, c.hasFreshInfo(m, r))
 	c.pollClusterNode(&r.instance)
-	require.Equal(t, c.now.Mono, rc.member(r.addr).nodesRequestedAt)
+	require.Equal(t, c.now.Mono, rc.members.At(r.addr).NodesRequestedAt)
 }
 
 // Rule: CL-52.
@@ -129,7 +129,7 @@ func TestBriefChangeRestartsTheWaitForFailback(t *testing.T) {
 	for name, change := range map[string]func(*Core, *master){
 		"epoch": func(_ *Core, m *master) {
 			rc := m.shard.of
-			rc.eachNode(func(i *instance) { rc.writableMember(i.addr).state.CurrentEpoch++ })
+			rc.eachNode(func(i *instance) { rc.members.Writable(i.addr).State.CurrentEpoch++ })
 		},
 		"switch": func(c *Core, m *master) { m.switched.at = c.now.Mono },
 		"role": func(c *Core, m *master) {

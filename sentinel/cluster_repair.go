@@ -20,11 +20,8 @@ import (
 // This file has the upkeep that an operator enables or requests: moving masters back to their preferred nodes,
 // repairing outdated addresses, and removing dead nodes.
 
-const (
-	stableBeforeMove      = time.Minute      // how long the cluster must be stable before a master is moved (CL-52)
-	clusterFaultGrace     = 10 * time.Second // how long a fault must last before it is reported or repaired (CL-62, CL-63)
-	clusterRepairInterval = 30 * time.Second // the least time between two repairs of one node
-)
+// stableBeforeMove is how long the cluster must be stable before a master is moved (CL-52).
+const stableBeforeMove = time.Minute
 
 // upkeepState is the state that paces the restoration of roles.
 type upkeepState struct {
@@ -81,11 +78,11 @@ func (c *Core) isClusterStable(rc *redisCluster) (epoch uint64, calm bool) {
 	}
 	calm = true
 	rc.eachNode(func(i *instance) {
-		member := rc.member(i.addr)
+		member := rc.members.At(i.addr)
 		if epoch == 0 {
-			epoch = member.state.CurrentEpoch
+			epoch = member.State.CurrentEpoch
 		}
-		isHealthy := i.isUpAndConnected() && member.state.OK && member.state.CurrentEpoch == epoch
+		isHealthy := i.isUpAndConnected() && member.State.OK && member.State.CurrentEpoch == epoch
 		calm = calm && isHealthy && i.of.failover.state == stateNone && !c.inMaintenance(i.of)
 	})
 	return epoch, calm
@@ -139,24 +136,12 @@ func (c *Core) repairAddresses(rc *redisCluster, act bool) {
 		}
 	})
 	rc.eachNode(func(i *instance) {
-		member, command := rc.writableMember(i.addr), c.repairCommand(rc, i, first)
-		if command == nil {
-			member.misaddressedSince = never
+		at, command := rc.repairCommand(i, first)
+		member := rc.members.Writable(i.addr)
+		member.RecordMisaddressed(command != nil, c.now.Mono)
+		mayRepair := command != nil && act && rc.template.options.ClusterRepair
+		if !mayRepair || !member.TryRepair(c.now.Mono, i.link.cmd.dialedAt) {
 			return
-		}
-		if member.misaddressedSince == never {
-			member.misaddressedSince = c.now.Mono
-		}
-		isDue := c.now.Mono-member.misaddressedSince >= clusterFaultGrace && c.now.Mono-member.repairedAt >= clusterRepairInterval
-		// The node must have identified itself on this connection, or a reused IP could merge two clusters.
-		isIdentified := member.nodesReportedAt > i.link.cmd.dialedAt
-		if !act || !rc.template.options.ClusterRepair || !isDue || !isIdentified {
-			return
-		}
-		member.repairedAt = c.now.Mono
-		at := i
-		if command[1] == "MEET" {
-			at = first
 		}
 		c.logLine(event.LevelNotice, "Cluster '"+rc.name+"': "+strings.Join(command, " ")+" to "+c.replicaName(at.addr))
 		command[0] = at.link.commandName("CLUSTER")
@@ -164,29 +149,25 @@ func (c *Core) repairAddresses(rc *redisCluster, act bool) {
 	})
 }
 
-// repairCommand returns the command that repairs an outdated address concerning i, or nil. CLUSTER MEET is meant for the
-// healthy node first, and CLUSTER REPLICATE for i itself.
-func (c *Core) repairCommand(rc *redisCluster, i, first *instance) []string {
+// repairCommand returns the command that repairs an outdated address concerning i, and the node that must receive it.
+// It returns nil for both if there is nothing to repair. first is a healthy node, or nil.
+func (rc *redisCluster) repairCommand(i, first *instance) (to *instance, command []string) {
 	n := rc.nodeAt(i.addr)
 	if n == nil || !i.isUpAndConnected() {
-		return nil
+		return nil, nil
 	}
 	in := &i.info
 	switch of := rc.view.Node(n.Of); {
 	// It replies here but other nodes suspect it, so they probably have its former address.
 	case n.Doubted && first != nil && first != i:
-		command := []string{"CLUSTER", "MEET", i.addr.IP, itoa(i.addr.Port)}
-		if n.BusPort() != i.addr.Port+cluster.BusAbove {
-			command = append(command, itoa(n.BusPort()))
-		}
-		return command
+		return first, n.MeetCommand(i.addr)
 	// It still dials its master's former address. Naming the same master again makes it use the new one.
 	case of != nil && in.Role == replication.Replica && !in.LinkUp && !i.reportsToFollow(of.Addr):
 		if at := rc.instanceAt(of.Addr); at != nil && !at.sdown {
-			return []string{"CLUSTER", "REPLICATE", n.Of}
+			return i, []string{"CLUSTER", "REPLICATE", n.Of}
 		}
 	}
-	return nil
+	return nil, nil
 }
 
 // forgetOperation is an operator's request to forget a node, while the nodes' replies to CLUSTER FORGET are collected.

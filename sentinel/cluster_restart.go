@@ -1,5 +1,7 @@
 package sentinel
 
+import "gosentinel/internal/rules/cluster"
+
 // This file recognizes the failures of a shard's master that the cluster does not detect, because a server
 // still responds at its address: the master has lost data or cannot write, or another node has replaced it.
 //
@@ -48,7 +50,7 @@ func (m *master) ownerHasStayed() bool {
 
 // hasOtherNode reports whether this Sentinel has found another node in the place of the shard's owner.
 func (m *master) hasOtherNode() bool {
-	return m.shard.of.replacedAt(m.addr) < farAway && m.ownerHasStayed()
+	return m.shard.of.members.ReplacedAt(m.addr) < farAway && m.ownerHasStayed()
 }
 
 // isReplaced reports whether another node has the owner's address, according to this Sentinel or to the cluster's flag
@@ -63,33 +65,19 @@ func (m *master) isReplaced() bool {
 // copiedOtherNode reports whether r has exchanged the shard's data for that of the node which has
 // replaced its master. Replication goes by address and ignores node IDs.
 func (r *replica) copiedOtherNode() bool {
-	m, owner := r.of, r.of.shard.ownerData
-	// The history also counts keys that only a replica has reported so far.
-	wasEmpty := owner.RunID != "" && owner.Keys == 0 && m.copies.history.Keys == 0
-	switch {
-	case !m.isReplaced():
-		return false
-	case r.info.LinkDown < 0:
-		return false // it has copied nothing since it started
-	case wasEmpty && r.info.Empty:
-		return false // there was nothing to lose
-	case owner.RunID == "", owner.NoBacklog:
-		// The replication ID that the owner gave its replicas is unknown.
-		return r.info.Empty || r.info.ReplID == m.info.ReplID
-	}
-	// The other node's ID is not compared, because it changes when that node restarts or the owner returns.
-	return r.info.ReplID != owner.ReplID && r.info.ReplID2 != owner.ReplID
+	m := r.of
+	return m.isReplaced() && cluster.Replacement{Owner: m.shard.ownerData, HadKeys: m.copies.history.Keys != 0, OtherReplID: m.info.ReplID}.WasCopiedBy(&r.info)
 }
 
 // noteForeignCopy remembers that r has copied another node than the owner, until r has synchronized with the owner.
 // An owner that returns with its data files would otherwise look older than that copy, and be replaced by it.
 func (r *replica) noteForeignCopy() {
 	m := r.of
-	member := m.shard.of.writableMember(r.addr)
+	member := m.shard.of.members.Writable(r.addr)
 	switch {
 	case r.copiedOtherNode():
-		member.foreignReplID = r.info.ReplID
+		member.ForeignReplID = r.info.ReplID
 	case r.info.LinkUp && r.info.ReplID == m.shard.ownerData.ReplID:
-		member.foreignReplID = ""
+		member.ForeignReplID = ""
 	}
 }

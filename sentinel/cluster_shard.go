@@ -37,84 +37,42 @@ func (c *Core) reconcileShards(rc *redisCluster) {
 	}
 }
 
-// matchShards returns the master that represents each shard of the view, or nil. Stronger evidence is applied to all
-// shards first, because a replica that was moved can make one master look like two shards.
+// matchShards returns the master that represents each shard of the view, or nil.
 //
 // Rule: CL-4.
 func (rc *redisCluster) matchShards() []*master {
-	byOwner := make(map[string]*master, len(rc.shards))
-	for _, m := range slices.Backward(rc.shards) {
-		byOwner[m.shard.owner] = m
-	}
-	matched, taken := make([]*master, len(rc.view.Shards)), make(map[*master]bool, len(rc.shards))
-	var open []int                   // the shards whose owner no master has
-	var rules [][]func(*master) bool // for each of those
-	for k := range matched {
-		s := &rc.view.Shards[k]
-		if matched[k] = byOwner[s.Owner]; matched[k] != nil {
-			taken[matched[k]] = true
-			continue
+	monitored := make([]cluster.Monitored, len(rc.shards))
+	for k, m := range rc.shards {
+		monitored[k] = cluster.Monitored{
+			Name: m.name, Addr: m.addr, HasOwnerAtAddr: rc.ownsAt(m.addr), Owner: m.shard.owner, Nodes: m.shard.nodes, Slots: m.shard.slots,
 		}
-		open, rules = append(open, k), append(rules, rc.matchRules(s))
+		for _, r := range m.replicas {
+			monitored[k].Replicas = append(monitored[k].Replicas, r.addr)
+		}
 	}
-	for rank := 0; len(open) > 0 && rank < len(rules[0]); rank++ {
-		for n, k := range open {
-			s := &rc.view.Shards[k]
-			for _, m := range rc.shards {
-				if matched[k] != nil || taken[m] || !rules[n][rank](m) {
-					continue
-				}
-				// A replica that was moved to another shard and promoted there does not take its former shard along.
-				if m.shard.slots == nil || s.Overlaps(m.shard.slots) {
-					matched[k], taken[m] = m, true
-				}
-			}
+	matched := make([]*master, len(rc.view.Shards))
+	for k, index := range rc.view.Match(monitored, rc.naming()) {
+		if index != cluster.NoMatch {
+			matched[k] = rc.shards[index]
 		}
 	}
 	return matched
 }
 
-// matchRules returns the tests that recognize the master of a shard whose owner has changed, the strongest first.
-func (rc *redisCluster) matchRules(s *cluster.Shard) []func(*master) bool {
-	owner, name := rc.view.Node(s.Owner), rc.name+"/"+rc.label(s)
-	return []func(m *master) bool{
-		// The owner has m's address. m's recorded owner has no slots, or is unknown, as it is after a start.
-		func(m *master) bool { return !rc.view.Owns(m.shard.owner) && owner.Addr.Same(m.addr) },
-		// The name outranks the saved list of nodes, because replicas may have moved while this Sentinel was down.
-		// If the node at m's address owns slots, m is that node's shard, whatever its name.
-		func(m *master) bool { return m.shard.owner == "" && m.name == name && !rc.ownsAt(m.addr) },
-		// The owner is a known node of the shard, as after an ordinary switch.
-		func(m *master) bool { return slices.Contains(m.shard.nodes, s.Owner) },
-		// The owner has a replica's address. Its ID can be missing if it briefly belonged to no shard.
-		func(m *master) bool { return !rc.view.Owns(m.shard.owner) && m.findReplica(owner.Addr) != nil },
-		func(m *master) bool { return rc.continuesShard(s, m) },
-	}
+func (rc *redisCluster) naming() cluster.Naming {
+	return cluster.Naming{Cluster: rc.name, Labels: rc.template.options.ClusterShards}
 }
 
 // ownsAt reports whether the node that now has an address owns slots in the merged view of the cluster. It is false
 // before there is a view, and for a node that the view lacks.
 //
-// A monitored master's address alone does not show that. The node there may have been demoted, or reset and so have a
-// new ID, while other nodes still list the former owner at that address. nodeAt therefore goes by the ID that the node
-// itself reports. If it still claims slots that a node with a higher epoch has taken, the view does not count them.
+// It tells a real owner from a server that this Sentinel merely monitors as a master. That server may have been reset,
+// and so have a new ID, while other nodes still list the former owner at its address; nodeAt therefore goes by the ID
+// that the server itself reports. It may also still claim slots that a node with a higher epoch has taken, which the
+// view does not count. Such a server must neither identify a shard nor get a higher epoch, which could win it the slots.
 func (rc *redisCluster) ownsAt(a replication.Addr) bool {
 	n := rc.nodeAt(a)
 	return n != nil && rc.view.Owns(n.ID)
-}
-
-// continuesShard reports whether s is m's shard under an owner that was not known as one of its nodes. A node can join and
-// take over between two polls, and clients must still find the shard under its name.
-//
-// Rule: CL-4.
-func (rc *redisCluster) continuesShard(s *cluster.Shard, m *master) bool {
-	if !rc.view.Owns(m.shard.owner) && s.Overlaps(m.shard.slots) {
-		return true // s has slots that m's owner has lost
-	}
-	if slices.ContainsFunc(m.shard.nodes, rc.view.Owns) {
-		return false // m continues under one of its own nodes
-	}
-	follows := func(id string) bool { return slices.Contains(s.Replicas, id) }
-	return m.name == rc.name+"/"+rc.label(s) || slices.ContainsFunc(m.shard.nodes, follows)
 }
 
 // addShard starts to monitor a shard. It returns nil at the limit of shards, or if it has no address or free name.
@@ -124,17 +82,12 @@ func (c *Core) addShard(rc *redisCluster, s *cluster.Shard) *master {
 		return nil
 	}
 	// While another shard has its label, it is named after its owner's ID.
-	name, isFree := "", false
-	for _, label := range []string{rc.label(s), s.Owner[:8], s.Owner} {
-		if name = rc.name + "/" + label; c.byName[name] == nil {
-			isFree = true
-			break
-		}
-	}
-	if !isFree {
+	names := []string{rc.naming().Name(rc.view, s), rc.name + "/" + s.Owner[:8], rc.name + "/" + s.Owner}
+	free := slices.IndexFunc(names, func(name string) bool { return c.byName[name] == nil })
+	if free < 0 {
 		return nil
 	}
-	m := c.addMaster(name, at, rc.shardOptions(), &shard{of: rc, missingSince: never, importedAt: never})
+	m := c.addMaster(names[free], at, rc.shardOptions(), &shard{of: rc, missingSince: never, importedAt: never})
 	c.resumeMaintenance(m)
 	c.markMasterChanged(m)
 	c.publishView(m)
@@ -186,28 +139,6 @@ func (s *shard) belongsToOtherShard(n *cluster.Node) bool {
 	return other != nil && other.Owner != s.owner
 }
 
-// label returns a shard's name within its cluster: that of the first cluster-shard line that matches one of its nodes,
-// or else its lowest slot.
-//
-// Rule: CL-5.
-func (rc *redisCluster) label(s *cluster.Shard) string {
-	for _, p := range rc.template.options.ClusterShards {
-		for _, id := range append([]string{s.Owner}, s.Replicas...) {
-			n := rc.view.Node(id)
-			if nodeHasAddress(n, p.Key) || p.Key == "*:"+itoa(n.Addr.Port) {
-				return p.Value
-			}
-		}
-	}
-	return itoa(s.Slots[0].First)
-}
-
-// nodeHasAddress reports whether the configured host:port names n, by its IP or by the host name that it announces.
-func nodeHasAddress(n *cluster.Node, where string) bool {
-	return equalFold(where, replication.Join(n.Addr.IP, n.Addr.Port)) ||
-		n.Name != "" && equalFold(where, replication.Join(n.Name, n.Addr.Port))
-}
-
 // renameShards renames the shards whose label has changed. It waits until the cluster has been stable for a while,
 // because a shard's lowest slot can change many times during a resharding.
 //
@@ -219,7 +150,7 @@ func (c *Core) renameShards(rc *redisCluster) {
 	masters := rc.matchShards()
 	var wanted []cluster.Rename
 	for k, m := range masters {
-		name := rc.name + "/" + rc.label(&rc.view.Shards[k])
+		name := rc.naming().Name(rc.view, &rc.view.Shards[k])
 		if m != nil && m.name != name && m.failover.state == stateNone {
 			wanted = append(wanted, cluster.Rename{Shard: k, From: m.name, To: name, IsTaken: c.byName[name] != nil})
 		}
@@ -234,30 +165,20 @@ func (c *Core) renameShards(rc *redisCluster) {
 	}
 }
 
-// chooseHelloSubscriptions subscribes to hellos on only two nodes, on different hosts if possible. The cluster delivers each PUBLISH to
-// all nodes, so more subscriptions would only multiply the traffic.
+// chooseHelloSubscriptions subscribes to hellos on only two nodes. The cluster delivers each PUBLISH to all nodes, so
+// more subscriptions would only multiply the traffic.
 //
 // Rule: CL-8.
 func (c *Core) chooseHelloSubscriptions(rc *redisCluster) {
-	var chosen []*instance
-	choose := func(i *instance, allowSameHost bool) {
-		if len(chosen) == 2 || i.sdown || slices.Contains(chosen, i) {
-			return
-		}
-		if len(chosen) == 0 || allowSameHost || chosen[0].addr.IP != i.addr.IP {
-			chosen = append(chosen, i)
-		}
-	}
-	for _, allowSameHost := range []bool{false, true} {
-		// Working subscriptions are preferred, which avoids reconnects.
-		rc.eachNode(func(i *instance) {
-			if i.link.hasPubSub && i.connected() {
-				choose(i, allowSameHost)
-			}
-		})
-		rc.eachNode(func(i *instance) { choose(i, allowSameHost) })
-	}
-	rc.eachNode(func(i *instance) { c.setPubSub(i.link, slices.Contains(chosen, i)) })
+	nodes := make([]cluster.HelloSource, 0, len(rc.members))
+	rc.eachNode(func(i *instance) {
+		nodes = append(nodes, cluster.HelloSource{IP: i.addr.IP, IsDown: i.sdown, IsSubscribed: i.link.hasPubSub && i.connected()})
+	})
+	chosen, index := cluster.ChooseHelloSources(nodes), 0
+	rc.eachNode(func(i *instance) {
+		c.setPubSub(i.link, slices.Contains(chosen, index))
+		index++
+	})
 }
 
 // carriesShardHellos reports whether this Sentinel publishes the shard's hellos on i: on the master, and while that is down, also
@@ -286,11 +207,11 @@ func (c *Core) onlyFollows(m *master) bool {
 //
 // Rule: CL-20.
 func (m *master) ownsShard(r *replica) bool {
-	n, member := m.shard.of.nodeAt(r.addr), m.shard.of.member(r.addr)
+	n, member := m.shard.of.nodeAt(r.addr), m.shard.of.members.At(r.addr)
 	// Reports from before the last switch could describe r as the owner that it was then.
-	isFresh := min(member.nodesReportedAt, r.infoAt, m.shard.of.viewAt) > m.switched.at
+	isFresh := min(member.NodesReportedAt, r.infoAt, m.shard.of.viewAt) > m.switched.at
 	isOwnerInView := n != nil && n.ID == m.shard.owner && n.Owns()
-	return isFresh && member.ownsSlots && isOwnerInView && m.isSupersededBy(n) && !m.mayHaveReplaced(r)
+	return isFresh && member.OwnsSlots && isOwnerInView && m.isSupersededBy(n) && !m.mayHaveReplaced(r)
 }
 
 // mayHaveReplaced reports whether m may have replaced r, although the view lists m as a replica. A former owner that
@@ -324,7 +245,7 @@ func (c *Core) recordShardSwitch(m *master, next replication.Addr) {
 		return
 	}
 	rc := m.shard.of
-	rc.writableMember(m.addr).masterAt = c.now.Mono
+	rc.members.Writable(m.addr).MasterAt = c.now.Mono
 	s := rc.view.ShardOf(m.shard.owner)
 	if s == nil {
 		return
@@ -343,18 +264,10 @@ func (rc *redisCluster) nodeAt(a replication.Addr) *cluster.Node {
 		return nil
 	}
 	// The ID that the node reports outranks the address, which may have been reused, even by another cluster.
-	if id := rc.member(a).id; id != "" {
+	if id := rc.members.At(a).ID; id != "" {
 		return rc.view.Node(id)
 	}
 	return rc.view.At(a.WithAlias(""))
-}
-
-// replacedAt returns since when a different node than the expected one replies at an address; otherwise farAway.
-func (rc *redisCluster) replacedAt(a replication.Addr) time.Duration {
-	if member := rc.members[nodeAddr{a.IP, a.Port}]; member != nil {
-		return member.replacedSince
-	}
-	return farAway
 }
 
 // recordReplacedNodes records at which addresses a different node replies. The expected node then counts as down, although
@@ -366,19 +279,10 @@ func (c *Core) recordReplacedNodes(rc *redisCluster) {
 		return
 	}
 	rc.eachNode(func(i *instance) {
-		member := rc.members[nodeAddr{i.addr.IP, i.addr.Port}]
-		if member == nil || member.id == "" {
-			return
+		member := rc.members.Find(i.addr)
+		if member != nil && member.ID != "" && member.RecordReplaced(rc.isOtherNode(i, member.ID), c.now.Mono) {
+			c.touch(i)
 		}
-		isOther, wasOther := rc.isOtherNode(i, member.id), member.replacedSince < farAway
-		if isOther == wasOther {
-			return
-		}
-		member.replacedSince = farAway
-		if isOther {
-			member.replacedSince = c.now.Mono
-		}
-		c.touch(i)
 	})
 }
 
@@ -471,7 +375,7 @@ func (s *shard) followsWrongMaster(r *replica) bool {
 	// INFO shows a move before CLUSTER NODES does, and the node would take over the shard that it was moved to.
 	followed := s.of.view.At(replication.Addr{IP: r.info.MasterHost, Port: r.info.MasterPort})
 	moved := r.role == replication.Replica && followed != nil && followed.ID != s.owner && followed.Owns()
-	return moved || n.Of != s.owner || s.of.member(r.addr).followsSlotlessMaster
+	return moved || n.Of != s.owner || s.of.members.At(r.addr).FollowsSlotlessMaster
 }
 
 // handleNodeSDownChange handles both the start and the end of a node's SDOWN. It re-evaluates the failed shards, whose decisions

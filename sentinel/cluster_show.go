@@ -114,11 +114,11 @@ func respMap(words ...any) resp.Value {
 func (c *Core) showCluster(rc *redisCluster) resp.Value {
 	o, epoch, full := c.clusterOverview(rc), int64(0), "yes"
 	rc.eachNode(func(i *instance) {
-		member := rc.member(i.addr)
+		member := rc.members.At(i.addr)
 		if c.nodeLiveness(i) == cluster.Up {
-			epoch = max(epoch, int64(member.state.CurrentEpoch))
+			epoch = max(epoch, int64(member.State.CurrentEpoch))
 		}
-		if member.mayServePartially {
+		if member.MayServePartially {
 			full = "no"
 		}
 	})
@@ -136,7 +136,7 @@ func (c *Core) showCluster(rc *redisCluster) resp.Value {
 // Rule: CL-80.
 func (rc *redisCluster) refusingMasters() (refusing []*instance) {
 	for _, m := range rc.shards {
-		if i := m.announcedInstance(); !i.sdown && (i.info.Loading || rc.member(i.addr).refusingSince != never) {
+		if i := m.announcedInstance(); !i.sdown && (i.info.Loading || rc.members.At(i.addr).RefusingSince != never) {
 			refusing = append(refusing, i)
 		}
 	}
@@ -211,16 +211,10 @@ func showHosts(hosts []status.ClusterHost) resp.Value {
 //
 // Rule: CL-51.
 func (c *Core) placementMoves(rc *redisCluster) []cluster.Move {
-	var wanted []string // the preferred masters: the first node that is configured for each label
-	labels := map[string]bool{}
-	for _, p := range rc.template.options.ClusterShards {
-		if !labels[p.Value] {
-			labels[p.Value], wanted = true, append(wanted, p.Key)
-		}
-	}
+	preferred := rc.naming().Preferred()
 	isWanted := func(i *instance) bool {
 		n := rc.nodeAt(i.addr)
-		return n != nil && slices.ContainsFunc(wanted, func(where string) bool { return nodeHasAddress(n, where) })
+		return n != nil && slices.ContainsFunc(preferred, n.HasAddress)
 	}
 	var shards [][]cluster.Seat
 	for _, m := range rc.shards {

@@ -74,7 +74,7 @@ func (r *rig) knowSettings() {
 	for _, id := range slices.Sorted(maps.Keys(r.c.conns)) {
 		r.step(LinkUp{Link: id, Local: "10.0.9.1"})
 	}
-	rc.eachNode(func(i *instance) { rc.writableMember(i.addr).mayServePartially = false })
+	rc.eachNode(func(i *instance) { rc.members.Writable(i.addr).MayServePartially = false })
 }
 
 // fell is an instance that is down.

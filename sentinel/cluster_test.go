@@ -237,7 +237,7 @@ func TestANodeThatMayNotTakeOver(t *testing.T) {
 	require.Empty(t, r.c.exclusionOf(m.replicas[0], &failoverRequest{}))
 	m.sdown = true
 	require.Equal(t, refusal.SourceUnreported, r.c.exclusionOf(m.replicas[0], &failoverRequest{}))
-	r.c.clusters[0].writableMember(m.replicas[0].addr).nodesReportedAt = m.replicas[0].link.cmd.dialedAt + 1
+	r.c.clusters[0].members.Writable(m.replicas[0].addr).NodesReportedAt = m.replicas[0].link.cmd.dialedAt + 1
 	require.Empty(t, r.c.exclusionOf(m.replicas[0], &failoverRequest{}))
 	r.c.handleClusterNodes(r.c.clusters[0], nil, resp.Str(strings.Replace(nodesText(1), "slave "+nodeID(1), "slave,nofailover "+nodeID(1), 1)))
 	require.Equal(t, refusal.NodeOptedOut, r.c.exclusionOf(m.replicas[0], &failoverRequest{}))

@@ -312,7 +312,7 @@ func (c *Core) applyInfo(i *instance) {
 		}
 	}
 	if m.shard != nil && in.Role == replication.Master {
-		m.shard.of.writableMember(i.addr).masterAt = c.now.Mono
+		m.shard.of.members.Writable(i.addr).MasterAt = c.now.Mono
 	}
 	c.checkIsRedisServer(i)
 	if i.upstreamChanged {

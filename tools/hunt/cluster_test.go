@@ -24,22 +24,22 @@ var clusterDefects = []defect{
 		{"sentinel/failover.go", "if m.shard != nil && !m.ownsShard(r) {", "if m.shard != nil {"},
 	}},
 	{name: "epochs are not raised after a rescue", transcript: "cluster-unheard-epoch.txt", shows: `0-5460 10.0.0.1:6381 .* [1-9]\d+ lost`, edits: []edit{
-		{"sentinel/cluster_order.go", "	if !bumps.isPending() || ", "	if bumps.isPending() || !bumps.isPending() || "},
+		{"sentinel/cluster_order.go", "	if !bumps.IsPending() || ", "	if bumps.IsPending() || !bumps.IsPending() || "},
 	}},
 	{name: "a node that knows of no higher node is made to rise alone", transcript: "cluster-equal-epoch.txt", shows: `-failover-abort-`, edits: []edit{
-		{"sentinel/cluster_order.go", "if rc.member(r.addr).state.CurrentEpoch <= epoch {", "if false {"},
+		{"sentinel/cluster_order.go", "if rc.members.At(r.addr).State.CurrentEpoch <= epoch {", "if false {"},
 	}},
 	{name: "a second node takes over beside one whose epoch is too low", transcript: "cluster-unproven-owner.txt", shows: `BROKEN .* I-52: .*`, edits: []edit{
 		{"internal/rules/cluster/decide.go", `if s.Taken != "" {`, "if false {"},
 	}},
 	{name: "always the same node is to rise before the owner", transcript: "cluster-turns-to-rise.txt", shows: `-failover-abort-not-elected master`, edits: []edit{
-		{"sentinel/cluster_order.go", "rc.writableMember(at.addr).bumpedAt = c.now.Mono", ""},
+		{"sentinel/cluster_order.go", "rc.members.Writable(at.addr).BumpedAt = c.now.Mono", ""},
 	}},
 	{name: "a node is made to rise before it has heard of the take-over", test: "TestEpochIsRaisedOnlyAfterTakeoverIsKnown", edits: []edit{
-		{"sentinel/cluster_order.go", "bumps.epoch = max(bumps.epoch, n.Epoch)", ""},
+		{"sentinel/cluster_order.go", "bumps.Require(n.Epoch)", ""},
 	}},
 	{name: "an owner that was not known makes a new shard", test: "TestOwnerThatWasNotKnown", edits: []edit{
-		{"sentinel/cluster_shard.go", "return rc.continuesShard(s, m) },", "return false },"},
+		{"internal/rules/cluster/match.go", "return v.continuesShard(s, name, m) },", "return false },"},
 	}},
 	{name: "an order is delivered when the cut ends", transcript: "cluster-late-order.txt", shows: `0-16383 10.0.0.2:6381`, edits: []edit{
 		{"sentinel/link_conn.go", "Abortive: ofShard", "Abortive: ofShard && false"},
@@ -71,9 +71,9 @@ var clusterDefects = []defect{
 		{"sentinel/cluster_repair.go", "act := c.isUpkeepLeader(rc)", "act := len(rc.shards) > 0"},
 	}},
 	{name: "a shard is watched twice when a node that was of none takes it over", rule: "I-6|I-10|I-13", first: inClusters, edits: []edit{
-		{"sentinel/cluster_shard.go", "return !rc.view.Owns(m.shard.owner) && owner.Addr.Same(m.addr) },", `return m.shard.owner == "" && owner.Addr.Same(m.addr) },`},
-		{"sentinel/cluster_shard.go", "return !rc.view.Owns(m.shard.owner) && m.findReplica(owner.Addr) != nil", `return m.shard.owner == "" && m.findReplica(owner.Addr) != nil`},
-		{"sentinel/cluster_shard.go", "return rc.continuesShard(s, m) },", "return false },"},
+		{"internal/rules/cluster/match.go", "return !v.Owns(m.Owner) && owner.Addr.Same(m.Addr) },", `return m.Owner == "" && owner.Addr.Same(m.Addr) },`},
+		{"internal/rules/cluster/match.go", "return !v.Owns(m.Owner) && slices.ContainsFunc(m.Replicas,", `return m.Owner == "" && slices.ContainsFunc(m.Replicas,`},
+		{"internal/rules/cluster/match.go", "return v.continuesShard(s, name, m) },", "return false },"},
 	}},
 	{name: "rescue ignores open slots", rule: "I-58", first: withHazards, edits: []edit{
 		{"sentinel/cluster_hold.go", "cmp.Or(migrating[m.shard.owner], unseen,", "cmp.Or("},
@@ -82,10 +82,10 @@ var clusterDefects = []defect{
 		{"internal/rules/cluster/decide.go", "if o.firstUnsafe >= 0 {", "if false {"},
 	}},
 	{name: "the open slots of a dead master are forgotten", transcript: "cluster-open-slot-both.txt", shows: `BROKEN .* I-58: .*`, edits: []edit{
-		{"sentinel/cluster_hold.go", "if member == nil || len(member.open) == 0 {", "if member == nil || i.sdown {"},
+		{"sentinel/cluster_hold.go", "if member == nil || len(member.Open) == 0 {", "if member == nil || i.sdown {"},
 	}},
 	{name: "imported keys are ignored", transcript: "cluster-open-slot-unseen.txt", shows: `BROKEN .* I-58: .*`, edits: []edit{
-		{"sentinel/cluster_hold.go", "grew := imports > 0 && imports != member.imports", "grew := false"},
+		{"internal/rules/cluster/member.go", "grew = imports > 0 && imports != m.imports", "grew = false"},
 	}},
 	{name: "rescue promotes a replica without evidence of its data", rule: "I-59", first: withHazards, edits: []edit{
 		{"internal/rules/bestcopy/table.go", "t.evidence(k, r.Copy)", "replication.HasData"},
@@ -94,6 +94,6 @@ var clusterDefects = []defect{
 		{"sentinel/cluster_hold.go", "return seen && (m != r.of || ids.incomplete)", "return seen && m == r.of && ids.incomplete"},
 	}},
 	{name: "a moved replica takes its former shard along", test: "TestMovedReplicaIsPromotedInItsNewShard", edits: []edit{
-		{"sentinel/cluster_shard.go", "if m.shard.slots == nil || s.Overlaps(m.shard.slots) {", "if s != nil {"},
+		{"internal/rules/cluster/match.go", "if m.Slots == nil || s.Overlaps(m.Slots) {", "if s != nil {"},
 	}},
 }
