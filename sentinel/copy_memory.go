@@ -21,9 +21,6 @@ import (
 const (
 	// youngProcess is the uptime below which a server that is seen for the first time counts as restarted.
 	youngProcess = time.Minute
-	// shrinkAfter is how long the key count must stay low before the saved one is lowered. A queue
-	// that drains regularly would otherwise rewrite the file each time.
-	shrinkAfter = time.Minute
 	// historyDelay postpones the write of a changed history. It changes during a failover, when
 	// it would delay the writes of votes and records.
 	historyDelay = time.Second
@@ -38,9 +35,9 @@ type copyMemory struct {
 	first    replication.Process // its state when it was first seen after that restart
 	progress bestcopy.Progress   // the latest offset of its data that any server has reported
 	servedAt time.Duration       // its last PONG as a master that has loaded its data
-	keysAt   time.Duration       // when the group last had about the saved number of keys
-	saveAt   time.Duration       // when the changed history is written; 0 = it is unchanged
-	saveSeq  Seq                 // any write with a higher number includes the change
+	keys     bestcopy.KeyTracker
+	saveAt   time.Duration // when the changed history is written; 0 = it is unchanged
+	saveSeq  Seq           // any write with a higher number includes the change
 
 	restart    diagnose.Restart // what the master has lacked since its last restart
 	lossAt     time.Duration    // when a loss was found; 0 = none is being acted on
@@ -60,9 +57,7 @@ type review struct {
 	unfit, comparing bool          // the master counts as down because of its data; a comparison is pending
 	waiting          bool          // a missing server has been awaited in this outage
 	reviewAt         time.Duration // when it must be repeated without an input; 0 = never
-	waitLogged       bool          // logWait has logged this deadline and reason
-	loggedDeadline   time.Duration
-	loggedReason     bestcopy.Reason
+	waitLog          bestcopy.WaitLog
 	risks            []promotionRisk // what each recent promotion may have lost
 }
 
@@ -140,7 +135,8 @@ func (c *Core) observeProcess(i *instance) {
 	// Only a promotion turns a process's replication ID into its second one. That shows a time as a
 	// replica which was too short for this Sentinel to see.
 	promoted := p.replID != "" && in.ReplID2 == p.replID
-	if p.unchecked && i.promotedFromSnapshot() {
+	isAnnounced := i.kind == kindMaster && m.switched.at != never
+	if p.unchecked && isAnnounced && in.PromotedFromSnapshot(i.infoText) {
 		promoted = true
 	}
 	p.wasReplica = p.wasReplica || in.Role == replication.Replica || promoted
@@ -149,23 +145,6 @@ func (c *Core) observeProcess(i *instance) {
 	if inSync && m.copies.history.Pending == 0 {
 		p.unchecked = false
 	}
-}
-
-// promotedFromSnapshot recognizes an announced master that loaded a snapshot as a replica. It has no
-// backlog when it is promoted, so its first replica clears the second replication ID that shows the promotion.
-//
-// Rule: D-9.
-func (i *instance) promotedFromSnapshot() bool {
-	switch {
-	case i.kind != kindMaster, i.of.switched.at == never:
-		return false
-	case i.info.ReplID2 != replication.NoReplID:
-		return false // a server that starts as a master from a snapshot has one too
-	case i.info.AppendOnly:
-		return false // newer servers then advance their offset even without a backlog
-	}
-	// Any other server that starts as a master begins its backlog at offset 0.
-	return replication.BacklogRestartedAfter(i.infoText, 0)
 }
 
 // waitedForMaster reports whether r was already waiting for the master before that restarted. In a
@@ -193,15 +172,10 @@ func (i *instance) mayHaveRestarted() bool {
 		return true // it has had no link since it started
 	case i.kind == kindReplica && in.Role == replication.Master && in.Empty:
 		return true // it may have waited for any time since it started without its data
-	case i.kind == kindMaster && m.switched.at != never && looksPromoted(in):
+	case i.kind == kindMaster && m.switched.at != never && in.LooksPromoted():
 		return false // a peer has just announced it
 	}
 	return in.Uptime > 0 && in.Uptime <= youngProcess
-}
-
-// looksPromoted reports whether a master has data, and the second replication ID that a promotion leaves.
-func looksPromoted(in *replication.Info) bool {
-	return !in.Empty && in.ReplID2 != replication.NoReplID
 }
 
 // observeCopy adds i's latest INFO to the history of its group.
@@ -268,19 +242,12 @@ func (c *Core) observeProgress(m *master, i *instance) {
 	}
 }
 
-// observeKeys keeps the saved key count within a factor of two of the real one, which limits writes of the file. Only
-// an accepted master can lower it, because any other server may have lost keys.
+// observeKeys updates the saved key count from the INFO of a server that has the group's data.
 func (c *Core) observeKeys(m *master, i *instance) {
-	memory, keys := &m.copies, i.info.Keys
-	saved := memory.history.Keys
-	if keys > saved/2 {
-		memory.keysAt = c.now.Mono
-	}
-	accepted := i.kind == kindMaster && i.info.Role == replication.Master && memory.history.Pending == 0
-	shrunk := accepted && keys < saved && c.now.Mono >= memory.keysAt+shrinkAfter
-	doubled, hasFirstKeys := keys/2 >= max(saved, 1), saved == 0 && keys > 0
-	if doubled || hasFirstKeys || shrunk {
-		memory.history.Keys, memory.keysAt = keys, c.now.Mono
+	memory := &m.copies
+	hasFirstKeys := memory.history.Keys == 0 && i.info.Keys > 0
+	isMaster := i.kind == kindMaster && i.info.Role == replication.Master
+	if memory.keys.Observe(&memory.history, i.info.Keys, isMaster, c.now.Mono) {
 		c.historyChanged(m)
 	}
 	// A file that says "no keys" would let a restarted Sentinel promote an empty server.
@@ -422,17 +389,17 @@ func (c *Core) loadHistory(m *master) {
 		c.logLine(event.LevelWarning, fmt.Sprintf("Ignoring the saved data-history of '%s': %s", m.name, err))
 	}
 	if address == c.replicaName(m.addr) {
-		m.copies.history, m.copies.keysAt = history, c.now.Mono
+		m.copies.history, m.copies.keys.ConfirmedAt = history, c.now.Mono
 	}
 }
 
 // switchCopies carries the memory over to a new master. promoted is its INFO as a master, if any.
 func (c *Core) switchCopies(m *master, promoted *replication.Info) {
 	old := m.copies
-	m.copies = copyMemory{history: old.history, keysAt: old.keysAt, saveAt: old.saveAt, saveSeq: old.saveSeq}
+	m.copies = copyMemory{history: old.history, keys: old.keys, saveAt: old.saveAt, saveSeq: old.saveSeq}
 	m.copies.history.Switch()
 	// An announcement does not vouch for a server that has restarted since it was made.
-	m.process.unchecked = m.process.unchecked && !looksPromoted(promoted) && !m.process.wasReplica
+	m.process.unchecked = m.process.unchecked && !promoted.LooksPromoted() && !m.process.wasReplica
 	if !m.process.unchecked {
 		m.copies.last = replication.ProcessOf(promoted)
 		m.copies.history.Observe(promoted, bestcopy.Promotion)

@@ -153,7 +153,9 @@ func (c *Core) reattach(r *replica, reply sendKind, occasion string) bool {
 	return true
 }
 
-// Reattaching reports whether commands that Stopping has caused still await their replies.
+// Reattaching reports whether a replica has yet to reply to the SLAVEOF that reattachForShutdown has sent it after the
+// Stopping input. The daemon delays its exit briefly while this is true, because closing the connections could
+// discard those commands and leave the replicas detached.
 func (c *Core) Reattaching() bool { return c.reattaching > 0 }
 
 // reattachReply counts a reply that the shutdown waits for.

@@ -2,7 +2,6 @@ package sentinel
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
@@ -137,20 +136,10 @@ func (c *Core) logWait(m *master, d *decision) {
 	if !m.odown || !d.isPostponed() || c.awaitsInfo(m, d) || c.awaitsLeader(m) {
 		return
 	}
-	memory := &m.copies
-	// A loading server moves the deadline at each INFO, so a later deadline alone is not logged.
-	hasMoved := d.Deadline > memory.loggedDeadline || memory.loggedDeadline == bestcopy.Forever
-	isNewWait := hasMoved && d.Reason != memory.loggedReason
-	if memory.waitLogged && !isNewWait && c.now.Mono < memory.loggedDeadline {
-		return
+	if m.copies.waitLog.Record(&d.Decision, c.now.Mono) {
+		c.logRejections(m, d)
+		c.logLine(event.LevelWarning, c.selectionText(d).Postponed())
 	}
-	memory.waitLogged, memory.loggedDeadline, memory.loggedReason = true, d.Deadline, d.Reason
-	c.logRejections(m, d)
-	text := fmt.Sprintf("Failover of '%s' is postponed: %s", m.name, c.waitText(d))
-	if !d.AwaitsMaster {
-		text += ". Run SENTINEL FAILOVER to promote it now"
-	}
-	c.logLine(event.LevelWarning, text)
 }
 
 // waitText says why d is Wait and for how long, or returns "" if no server could be promoted anyway.

@@ -39,8 +39,10 @@ func (m *master) hasRejectedWrites() bool {
 	return m.info.MinReplicas && m.process.rejections.AreCurrent
 }
 
-// impairment returns why a master that is up cannot serve its clients, or nil if no such reason is known. A linked
-// seed is a server that only the configuration file names as the master, and that replicates from another.
+// impairment returns why a master rejects clients' commands although it replies to PING, or nil if no such reason is
+// known: it is loading its data, has too few replicas for min-replicas-to-write, or is a linked seed. That is a server
+// which only the configuration file names as the master, and which replicates from another. Explanations and findings
+// use this so that they do not present such a master as healthy. It has no effect on failure detection.
 func (m *master) impairment() refusal.Reason {
 	switch {
 	case m.loading():

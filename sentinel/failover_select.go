@@ -1,15 +1,13 @@
 package sentinel
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
-	"gosentinel/internal/base/plural"
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
-	"gosentinel/sentinel/internal/refusal"
+	"gosentinel/sentinel/internal/failovertext"
 )
 
 // The leader waits here for the INFO that a decision needs, and then carries the decision out.
@@ -236,12 +234,8 @@ func (c *Core) logChoice(m *master, d *decision) {
 		return
 	}
 	m.noteRisk(d.chosen().addr, d.Risk.String())
-	subject := "Failover of '" + m.name + "'"
-	if m.failover.kind.isManual() {
-		subject = "SENTINEL FAILOVER"
-	}
 	c.logCoded(event.LevelWarning, event.Event{Code: event.LogBestCopyPromoted, Master: m.name, Epoch: uint64(m.failover.epoch)},
-		fmt.Sprintf("%s is promoting %s, the best available copy, and data may be lost: %s", subject, d.chosen().describe(c), d.Risk))
+		c.selectionText(d).RiskyPromotion(d.chosen().describe(c)))
 }
 
 // logNotAdopted logs, once per attempt, why the server that m replicates from is not adopted as the master.
@@ -328,16 +322,18 @@ func (c *Core) selectDue(m *master) time.Duration {
 func (c *Core) logSelectionFailure(m *master, d *decision) {
 	c.logNotAdopted(m, d)
 	c.logRejections(m, d)
-	switch {
-	case !c.hasEnoughGoodReplicas(m):
-		c.logLine(event.LevelWarning, fmt.Sprintf("Failover of '%s' refused: %s, min-good-replicas is %d", m.name, plural.Count(c.goodReplicas(m), "good replica"), m.options.MinGoodReplicas))
-	case d.Guarded:
-		c.logLine(event.LevelWarning, "Failover of '"+m.name+"' aborted: "+refusal.NotInSyncAdvice)
-	case d.AwaitsMaster:
-		c.logLine(event.LevelWarning, "Failover of '"+m.name+"' refused: "+c.waitText(d))
-	case d.Reason.Exists() && !m.failover.kind.isManual():
-		c.logLine(event.LevelWarning, fmt.Sprintf("No server of '%s' can be promoted without risking data: %s. Bring the missing server back, or run SENTINEL FAILOVER to accept the loss", m.name, c.waitText(d)))
+	text := c.selectionText(d)
+	if !c.hasEnoughGoodReplicas(m) {
+		c.logLine(event.LevelWarning, text.TooFewReplicas(c.goodReplicas(m), m.options.MinGoodReplicas))
+		return
 	}
+	if line, ok := text.Failure(); ok {
+		c.logLine(event.LevelWarning, line)
+	}
+}
+
+func (c *Core) selectionText(d *decision) failovertext.Selection {
+	return failovertext.Selection{Master: d.m.name, Decision: &d.Decision, IsManual: d.m.failover.kind.isManual(), Wait: c.waitText(d)}
 }
 
 // logRejections logs the reason against each ineligible replica.

@@ -28,7 +28,9 @@ func (r *replica) currency() health.Currency {
 	}.Currency()
 }
 
-// rememberLag keeps the evidence that r is outdated, which a restart of its master or a detachment would erase.
+// rememberLag runs after each INFO reply of r. If r was behind when its master failed, it stores r's offset, so that
+// hasFallenBehind stays true until r receives more data. The comparison that shows the lag is no longer possible once
+// the master has restarted or r has been detached, and r could then pass for a current copy and be promoted.
 func (r *replica) rememberLag() {
 	if r.hasFallenBehind() {
 		r.outdatedOffset = r.info.Offset

@@ -10,6 +10,7 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/internal/refusal"
 )
 
 // In synchronous mode, proxies acknowledge a write only after k member replicas have it. The record
@@ -43,7 +44,7 @@ type syncState struct {
 
 	attendance syncrep.Attendance
 	spansHosts bool // the cached result of master.spansHosts
-	repair     repairPlan
+	repair     syncrep.RepairPlan
 
 	changeNeeded bool          // the cached result of needsSyncChange
 	changeSince  time.Duration // when changeNeeded last changed
@@ -199,7 +200,7 @@ func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 		return s
 	}
 	servers := append(make([]syncrep.Server, 0, 1+len(m.replicas)), describe(&m.instance))
-	stalled := m.stalledReplicas()
+	stalled := syncrep.Stalled(m.infoText, m.absenceGrace())
 	for _, r := range m.replicas {
 		s := describe(&r.instance)
 		s.Addr.Host = c.listedHost(m, r)
@@ -279,17 +280,6 @@ func (i *instance) awaitsRewriteToJoin() bool {
 //
 // Rule: SY-16.
 func (m *master) absenceGrace() time.Duration { return max(m.downAfter, minAbsenceGrace) }
-
-// stalledReplicas returns the replicas that the master lists as online although they have stopped acknowledging. The
-// online state is not enough, because the master keeps it until repl-timeout after a replica's host has failed.
-func (m *master) stalledReplicas() (stalled []replication.Addr) {
-	for listed, seconds := range replication.SecondsSinceAck(m.infoText) {
-		if listed.Online && seconds > int64(m.absenceGrace()/time.Second) {
-			stalled = append(stalled, replication.Addr{Host: listed.Host, IP: listed.Host, Port: listed.Port})
-		}
-	}
-	return stalled
-}
 
 // needsSyncChange reports whether an election is needed to give m another record.
 //
@@ -394,11 +384,6 @@ func (m *master) keptByNewRecord() bool {
 	return s.recordAt > m.sdownSince && m.infoAt >= m.sdownSince && m.info.RunID == s.record.Members[0].RunID
 }
 
-// startedAsReplica reports whether a server is a replica that has never reached its master.
-func startedAsReplica(in *replication.Info) bool {
-	return in.Role == replication.Replica && in.LinkDown < 0 && !in.LinkUp && !in.Syncing && !in.Loading
-}
-
 // awaitsRole reports whether a server of m has started as a replica so that the Sentinels assign its
 // role. In asynchronous mode, any other source than the placeholder may be an operator's choice.
 //
@@ -407,7 +392,7 @@ func (m *master) awaitsRole(in *replication.Info) bool {
 	if membership.Unassigned(in) && !in.Loading {
 		return true
 	}
-	return startedAsReplica(in) && m.wantsSync()
+	return in.StartedAsReplica() && m.wantsSync()
 }
 
 // ensureSafeToRepoint reports whether this Sentinel may point r to m's master. If the record lacks a recent
@@ -460,19 +445,19 @@ func (c *Core) checkSyncSetting(m *master, k int) error {
 	return setting.Check()
 }
 
-// applySyncSetting validates the value of sync-replicas that SENTINEL SET has just stored, and returns "" or the error
-// reply. On an error it restores the previous value, before. Only an increase can be refused, so an operator can
-// always lower the setting of a blocked group.
-func (c *Core) applySyncSetting(m *master, before int) string {
+// applySyncSetting validates the value of sync-replicas that SENTINEL SET has just stored, and returns the reason for a
+// refusal, or nil. On a refusal it restores the previous value, before. Only an increase can be refused, so an operator
+// can always lower the setting of a blocked group.
+func (c *Core) applySyncSetting(m *master, before int) refusal.Reason {
 	k := m.options.SyncReplicas
 	inForce := max(before, m.sync.record.Replicas)
 	if err := c.checkSyncSetting(m, k); k > inForce && err != nil {
 		m.options.SyncReplicas = before
-		return err.Error()
+		return refusal.Quoted(err.Error())
 	}
 	m.sync.lowered = k < inForce
 	c.rescheduleAfterSyncChange(m)
-	return ""
+	return nil
 }
 
 // isProxyTooOld reports whether a proxy must get no lease because it predates the mode and would not wait for

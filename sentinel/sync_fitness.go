@@ -82,33 +82,31 @@ func (c *Core) testServer(i *instance, barrier bool) {
 	}
 }
 
-// fitnessReply records the result of one test, and wakes each SENTINEL SET that waits for results.
+// fitnessReply records in i's fitness the reply to one of the commands that testServer has sent; kind says which. A
+// server that denies CLIENT KILL cannot be reconfigured, one that denies WAIT or PUBLISH cannot confirm a proxy's writes,
+// and one that deletes its data when a full sync begins loses its copy if the master then fails.
+//
+// It then reschedules the master, whose members and status depend on the results, and each SENTINEL SET that waits for them.
 func (c *Core) fitnessReply(i *instance, kind sendKind, v resp.Value) {
 	f := &i.process.fitness
 	f.pending = max(0, f.pending-1)
 	denied := v.Kind == resp.Error && syncrep.IsDenial(v.Str)
 	switch {
-	case kind == sendBarrierTest:
+	case kind == sendBarrierTest: // the test has two commands, and a denial of either fails it
 		f.barrierDenied = f.barrierDenied || denied
 	case v.Kind == resp.Error && !denied: // an error such as BUSY proves nothing, so the previous result stays
 	case kind == sendKillTest:
 		f.killDenied = denied
-	default:
-		f.earlyFlush = earlyFlush(v.Unfold().Elems)
+	default: // sendFlushTest, which passes if CONFIG GET is denied
+		f.earlyFlush = ""
+		if setting := v.Unfold().Elems; len(setting) == 2 && syncrep.FlushesEarly(setting[1].Str) {
+			f.earlyFlush = problems.Printable(setting[1].Str)
+		}
 	}
 	c.touch(&i.of.node)
 	for _, s := range c.pendingSets {
 		c.touch(s)
 	}
-}
-
-// earlyFlush returns the value in a reply to CONFIG GET repl-diskless-load if it makes a replica delete its data
-// before the snapshot has arrived, or "".
-func earlyFlush(setting []resp.Value) string {
-	if len(setting) == 2 && syncrep.FlushesEarly(setting[1].Str) {
-		return problems.Printable(setting[1].Str)
-	}
-	return ""
 }
 
 // unfitServer returns the first server that has failed a test and for which counts returns true, or nil.

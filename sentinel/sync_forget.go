@@ -55,7 +55,7 @@ func (c *Core) reviewForgotten(m *master) {
 			return index < 0 // the removal is complete once the record omits it
 		case !r.reportedOnThisConnection() || r.role != replication.Replica:
 			return false
-		case c.isMember(r) || startedAsReplica(&r.info): // it has the group's history, or waits for a master
+		case c.isMember(r) || r.info.StartedAsReplica(): // it has the group's history, or waits for a master
 			c.logLine(event.LevelWarning, "Replica "+r.name+" of '"+m.name+"' returned before it left the synchronous group, so SENTINEL FORGET is cancelled")
 			c.requestInfoNow(&r.instance)
 			return true

@@ -9,6 +9,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/internal/replies"
 )
 
 // Sentinels share the record of synchronous mode (the number k of replicas that must acknowledge a write, and the
@@ -27,8 +28,8 @@ type peerSync struct {
 	request          syncrep.Notice // the latest notice that the peer has sent as a request
 	reply            syncrep.Notice // the peer's latest reply, to a request sent at replyRequestedAt
 	replyRequestedAt time.Duration
-	// refusal is the peer's error reply to the last notice, on the connection refusedOn.
-	refusal   string
+	// refusal classifies the peer's error reply to the last notice, on the connection refusedOn.
+	refusal   syncrep.NoticeError
 	refusedOn LinkID
 
 	sentAt time.Duration
@@ -46,7 +47,8 @@ func (c *Core) syncCommand(in Request) {
 	case m.shard != nil:
 		c.replyError(in.ID, "ERR Synchronous mode is not supported for a cluster shard")
 	case len(in.Args) == 3:
-		c.showSync(in.ID, m)
+		s := c.syncStatus(m)
+		c.reply(in.ID, replies.Sync(&s, diagnose.SyncWaitOf(&s).String()))
 	case equalFold(string(in.Args[3]), "NOTICE"):
 		c.replyToNotice(in, m)
 	default:
@@ -84,7 +86,7 @@ func (c *Core) notice(m *master) syncrep.Notice {
 	return syncrep.Notice{
 		RunID: c.myID, Setting: m.syncSetting(), Record: s.record, Voted: uint64(m.ballot.Epoch),
 		Candidate: m.ballot.Vote == c.self(), Enforcing: c.enforcesSync(m),
-		Repair: s.repair.runID, Repaired: m.repairedReplicas(),
+		Repair: s.repair.RunID, Repaired: m.repairedReplicas(),
 	}
 }
 
@@ -147,10 +149,10 @@ func (c *Core) sendNotice(p *peer) {
 // stores when the request was sent, because the reply is only known to be newer than that.
 func (c *Core) noticeReply(p *peer, v resp.Value, sent pending) {
 	m, s := p.of, &p.sync
-	s.sentOn, s.refusal = 0, ""
+	s.sentOn, s.refusal = 0, syncrep.NoticeInconclusive
 	c.touch(&m.node)
 	if v.Kind == resp.Error {
-		s.refusal, s.refusedOn = c.printableError(p.link, v.Str), p.link.cmd.id
+		s.refusal, s.refusedOn = syncrep.ClassifyNoticeError(c.printableError(p.link, v.Str)), p.link.cmd.id
 		return
 	}
 	var words []string
@@ -200,7 +202,7 @@ func (c *Core) syncTarget(m *master) int {
 func (p *peer) lacksSync() bool {
 	l := p.link
 	isOtherProgram := l.kindOn == l.cmd.id && !l.refusesInfo && !l.isGosentinel
-	return isOtherProgram || p.sync.refusedOn == l.cmd.id && strings.HasPrefix(strings.ToLower(p.sync.refusal), "err unknown")
+	return isOtherProgram || p.sync.refusedOn == l.cmd.id && p.sync.refusal == syncrep.NoticeUnknown
 }
 
 // unsupportedSyncPeer returns a running peer that could promote or repoint a server without
@@ -209,7 +211,7 @@ func (p *peer) lacksSync() bool {
 // Rule: SY-7.
 func (c *Core) unsupportedSyncPeer(m *master) *peer {
 	for _, p := range m.peers {
-		denied := p.sync.refusedOn == p.link.cmd.id && strings.HasPrefix(p.sync.refusal, "NOPERM")
+		denied := p.sync.refusedOn == p.link.cmd.id && p.sync.refusal == syncrep.NoticeDenied
 		if p.countsAsVoter() && p.connected() && !p.sdown && (p.lacksSync() || denied) {
 			return p
 		}

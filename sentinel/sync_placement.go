@@ -51,12 +51,15 @@ func (m *master) setPriority(addr replication.Addr, priority int) {
 	m.priorities = append(slices.DeleteFunc(m.priorities, isGone), serverPriority{addr, priority})
 }
 
-// placement returns the criteria by which the operator ranks i as a master: candidate preference, priority and zone.
+// placement returns how much the operator wants i to be the master: its candidate setting, replica-priority and zone,
+// which count in that order, and of which lower values are better. Comparing two placements shows whether a failover has
+// left the master on a less preferred server, and which replica a failback should choose. Data and health play no part.
 func (c *Core) placement(i *instance) failback.Placement {
 	p := failback.Placement{Preference: preferenceRanks[c.candidateSettingOf(i)], Zone: c.zoneRank(i), IsPriorityUnknown: true}
 	if c.candidateSettingOf(i) == candidateNever {
-		p.Preference = preferenceRanks["avoid"] + 1
+		p.Preference = preferenceRanks["avoid"] + 1 // the worst rank, so any promotable server outranks such a master
 	}
+	// The stored priority is used because a master's INFO has none. It stays unknown if none was ever stored.
 	for _, known := range i.of.priorities {
 		if known.addr.Same(i.addr) {
 			p.Priority, p.IsPriorityUnknown = known.priority, false

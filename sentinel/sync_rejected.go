@@ -2,7 +2,6 @@ package sentinel
 
 import (
 	"slices"
-	"time"
 
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/quorum"
@@ -16,16 +15,6 @@ import (
 // the replica's data, so the Sentinels agree on one replica at a time.
 //
 // Rule: SY-19, SY-29.
-
-// repairDelay is how long a Sentinel must have led a repair before it starts it. A peer with a lower
-// run ID needs one INFO period to select the same replica, and one noticePeriod to report that.
-const repairDelay = 3 * time.Second
-
-// repairPlan is this Sentinel's part in the next repair.
-type repairPlan struct {
-	runID   string        // the replica that this Sentinel has selected; "" = none
-	startAt time.Duration // when it starts the repair; 0 = it does not lead it
-}
 
 // infoCommand returns the INFO command that polls i. In synchronous mode, a server with modules must also return its
 // command statistics, which distinguish harmless failures of module commands from rejections.
@@ -109,21 +98,13 @@ func (c *Core) repairRejecting(m *master) {
 	plan, now := &m.sync.repair, c.now.Mono
 	r := c.planRepair(m)
 	if r == nil {
-		*plan = repairPlan{}
+		*plan = syncrep.RepairPlan{}
 		return
 	}
-	if plan.runID != r.info.RunID {
-		*plan = repairPlan{runID: r.info.RunID}
-	}
-	if !c.leadsRepair(m) {
-		plan.startAt = 0
-		return
-	}
-	if plan.startAt == 0 {
-		plan.startAt = now + repairDelay
-	}
+	plan.Select(r.info.RunID)
 	backoff := &r.process.doubt.rejections.Backoff
-	if now < plan.startAt || !backoff.Permits(now) || !c.ensureSafeToRepoint(m, r) {
+	isDue := plan.Advance(c.leadsRepair(m), now)
+	if !isDue || !backoff.Permits(now) || !c.ensureSafeToRepoint(m, r) {
 		return
 	}
 	c.forceFullSync(r, syncrep.Rejecting.Describe()+". If it rejects more, the next one waits at least "+status.Lasting(backoff.Start(now)))

@@ -1,12 +1,11 @@
 package sentinel
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"gosentinel/internal/rules/syncrep"
+	"gosentinel/internal/wire/reply"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
@@ -21,7 +20,7 @@ import (
 
 // syncAttempt is the leader's state during one attempt. Each attempt starts with the zero value.
 type syncAttempt struct {
-	// required is the lowest offset found to cover every acknowledged write, if bounded is set. It is not
+	// required is the lowest offset found to cover every acknowledged write, if hasRequired is set. It is not
 	// recomputed, because clients that bypass the proxies keep raising the offsets and no replica might catch up.
 	required    int64
 	hasRequired bool
@@ -152,7 +151,9 @@ func (c *Core) keepMaster(m *master, servers []syncrep.Server, late bool) {
 		c.confirmMaster(m) // the mode could not be turned on
 		return
 	}
-	c.logMemberChanges(m, &next)
+	if next.On() && !next.SameContent(&s.record) {
+		c.logLine(event.LevelNotice, diagnose.SyncMembersChanged(m.name, &next))
+	}
 	c.confirmMaster(m)
 	c.adoptRecord(m, next)
 }
@@ -185,16 +186,6 @@ func (c *Core) awaitsAnyReplica(m *master, servers []syncrep.Server) bool {
 		}
 	}
 	return false
-}
-
-func (c *Core) logMemberChanges(m *master, next *syncrep.Record) {
-	if old := &m.sync.record; next.On() && !next.SameContent(old) {
-		var names []string
-		for _, member := range next.Members {
-			names = append(names, member.Name())
-		}
-		c.logLine(event.LevelNotice, fmt.Sprintf("Synchronous group of '%s' in epoch %d: sync-replicas %d, members %s", m.name, next.Epoch, next.Replicas, strings.Join(names, " ")))
-	}
 }
 
 // promoteMember promotes the server that the decision has chosen, or returns so that a later step can try again. late
@@ -322,12 +313,12 @@ func (c *Core) logSyncChoice(m *master, d *decision) {
 		c.logCoded(event.LevelWarning, event.Event{Code: event.LogSyncLossAccepted, Master: m.name, Epoch: uint64(f.epoch)}, line)
 	case syncrep.ColdStart:
 		risk, line := p.ColdStart()
-		if risk != "" {
+		if p.IsColdStartRisky() {
 			m.noteRisk(chosen.addr, risk)
 		}
 		c.logCoded(event.LevelWarning, event.Event{Code: event.LogSyncColdStart, Master: m.name, Epoch: uint64(f.epoch)}, line)
 	case syncrep.DurableMaster:
-		c.logLine(event.LevelWarning, fmt.Sprintf("Master %s of '%s' has restarted with appendfsync always, so it has every acknowledged write", p.Server, m.name))
+		c.logLine(event.LevelWarning, p.DurableMaster())
 	}
 }
 
@@ -402,10 +393,7 @@ func (c *Core) durabilityReply(i *instance, v resp.Value) {
 	}
 	m.sync.isDurabilityQueryPending = false
 	c.touch(&m.node)
-	settings := map[string]string{}
-	for fields := v.Unfold().Elems; len(fields) >= 2; fields = fields[2:] {
-		settings[fields[0].Str] = fields[1].Str
-	}
+	settings := reply.FieldsOf(v.Unfold())
 	if settings["appendfsync"] == "always" && settings["no-appendfsync-on-rewrite"] != "yes" {
 		m.sync.durableRunID = m.sync.durabilityQueryRunID
 	}

@@ -1,7 +1,6 @@
 package sentinel
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -231,25 +230,6 @@ func (c *Core) syncLeaseFields(m *master, why refusal.Reason) []resp.Value {
 		reason = c.describeBlockage(m, c.syncBlockage(m, c.syncServers(m, never))).String()
 	}
 	return []resp.Value{resp.Str(record), resp.Str(reason)}
-}
-
-// showSync replies to SENTINEL SYNC.
-//
-// Rule: SY-14.
-func (c *Core) showSync(id ReqID, m *master) {
-	s := c.syncStatus(m)
-	members := make([]resp.Value, len(s.Members))
-	for k, member := range s.Members {
-		members[k] = resp.Pairs(resp.Str("address"), resp.Str(member.Address), resp.Str("runid"), resp.Str(member.RunID),
-			resp.Str("state"), resp.Str(member.State), resp.Str("offset"), resp.Str(fmt.Sprint(member.Offset)))
-	}
-	c.reply(id, resp.Pairs(
-		resp.Str("state"), resp.Str(string(s.State)), resp.Str("reason"), resp.Str(diagnose.SyncWaitOf(&s).String()),
-		resp.Str("risk"), resp.Str(s.Risk),
-		resp.Str("setting"), resp.Str(itoa(s.Setting)), resp.Str("replicas"), resp.Str(itoa(s.Replicas)),
-		resp.Str("quorum"), resp.Str(itoa(s.Quorum)), resp.Str("epoch"), resp.Str(fmt.Sprint(s.Epoch)),
-		resp.Str("members"), resp.List(members...), resp.Str("refusal"), resp.Str(s.Refusal),
-	))
 }
 
 // logOldProxy reports a proxy that gets no lease because it would not wait for replicas.

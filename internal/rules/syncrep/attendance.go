@@ -143,3 +143,14 @@ func (a *Attendance) noteDeparture(addr replication.Addr, now time.Duration) {
 func (a *Attendance) holdsDown(addr replication.Addr, now time.Duration) bool {
 	return slices.ContainsFunc(a.departures, func(d departure) bool { return d.addr.Same(addr) && now < d.leftAt+d.holdDown })
 }
+
+// Stalled returns the replicas that a master's INFO lists as online although they have acknowledged nothing for longer
+// than grace. The online state is not enough, because the master keeps it until repl-timeout after a replica's host has failed.
+func Stalled(masterInfo string, grace time.Duration) (stalled []replication.Addr) {
+	for listed, seconds := range replication.SecondsSinceAck(masterInfo) {
+		if listed.Online && seconds > int64(grace/time.Second) {
+			stalled = append(stalled, replication.Addr{Host: listed.Host, IP: listed.Host, Port: listed.Port})
+		}
+	}
+	return stalled
+}

@@ -154,3 +154,34 @@ func (b *RepairBackoff) Start(now time.Duration) time.Duration {
 	b.startedAt, b.pause = now, min(max(2*b.pause, firstRepairPause), maxRepairPause)
 	return b.pause
 }
+
+// repairDelay is how long a Sentinel must have led a repair before it starts it. A peer with a lower
+// run ID needs one INFO period to select the same replica, and one more second to report that in a notice.
+const repairDelay = 3 * time.Second
+
+// RepairPlan is a Sentinel's part in the next repair. The zero value has selected no replica.
+//
+// Rule: SY-29.
+type RepairPlan struct {
+	RunID   string        // the selected replica
+	startAt time.Duration // when this Sentinel starts the repair; 0 = it does not lead it
+}
+
+// Select selects a replica. Selecting another one restarts the delay.
+func (p *RepairPlan) Select(runID string) {
+	if p.RunID != runID {
+		*p = RepairPlan{RunID: runID}
+	}
+}
+
+// Advance records whether this Sentinel leads the repair, and reports whether it has done so for repairDelay.
+func (p *RepairPlan) Advance(leads bool, now time.Duration) (isDue bool) {
+	if !leads {
+		p.startAt = 0
+		return false
+	}
+	if p.startAt == 0 {
+		p.startAt = now + repairDelay
+	}
+	return now >= p.startAt
+}

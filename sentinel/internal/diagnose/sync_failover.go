@@ -188,3 +188,22 @@ func SyncDryRun(s *status.SyncStatus, isMasterDown bool, basis syncrep.Basis, me
 	}
 	return lines
 }
+
+// IsColdStartRisky reports whether ColdStart has a risk to report.
+func (p *SyncPromotion) IsColdStartRisky() bool {
+	return !p.HasAOF || len(p.Members.Record.Unreachable(&p.Members.Assessment)) > 0
+}
+
+// DurableMaster returns the log line for a restarted master that stays the master.
+func (p *SyncPromotion) DurableMaster() string {
+	return fmt.Sprintf("Master %s of '%s' has restarted with appendfsync always, so it has every acknowledged write", p.Server, p.Master)
+}
+
+// SyncMembersChanged returns the log line for a record that an election has changed.
+func SyncMembersChanged(master string, record *syncrep.Record) string {
+	var names []string
+	for _, member := range record.Members {
+		names = append(names, member.Name())
+	}
+	return fmt.Sprintf("Synchronous group of '%s' in epoch %d: sync-replicas %d, members %s", master, record.Epoch, record.Replicas, strings.Join(names, " "))
+}
