@@ -11,7 +11,6 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
-	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/failovertext"
 )
 
@@ -154,14 +153,6 @@ func (m *master) unfitTime() time.Duration {
 		return never
 	}
 	return farAway
-}
-
-// unfitCause says why m counts as down although it responds, or returns "".
-func (m *master) unfitCause() string {
-	if !m.copies.unfit {
-		return ""
-	}
-	return diagnose.UnfitMaster(m.role == replication.Replica, m.copies.restart.LossText())
 }
 
 // awaitsRestartCheck reports whether leases are withheld because the master may have restarted and

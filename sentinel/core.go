@@ -11,6 +11,7 @@ import (
 	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/disk"
 	"gosentinel/sentinel/internal/hello"
+	"gosentinel/sentinel/internal/hoststatus"
 	"gosentinel/sentinel/internal/names"
 	"gosentinel/sentinel/internal/periods"
 	"gosentinel/sentinel/internal/problems"
@@ -67,7 +68,7 @@ type Core struct {
 	certificate diagnose.Certificate // zero without TLS
 	lacksAcks   bool                 // the kernel does not report the TCP state that unreachable-after needs
 
-	proxies []ProxyService
+	proxies []hoststatus.Proxy
 
 	tiltState
 

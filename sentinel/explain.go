@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/diagnose"
@@ -168,7 +169,7 @@ func (e explainer) replicas() []status.Reason {
 	standings, d := c.replicaVerdicts(m), c.decision(m)
 	s := diagnose.Selection{
 		HasChoice: d.chosen() != nil, RestoresMaster: d.chosen() == &m.instance, IsMasterLoading: m.loading(),
-		IsWaiting: c.waitText(d) != "", WaitsFor: c.waitText(d), HasDeadline: d.waitsUntilDeadline(), WaitLeft: d.Deadline - c.now.Mono,
+		IsWaiting: d.Action == bestcopy.Wait && d.Reason.Exists(), WaitsFor: c.waitText(d), HasDeadline: d.waitsUntilDeadline(), WaitLeft: d.Deadline - c.now.Mono,
 	}
 	for _, standing := range standings {
 		entry := diagnose.SelectionEntry{Standing: standing, Rank: d.preferenceOrder(standing.Replica)}

@@ -17,8 +17,9 @@ func (e explainer) pendingElection() []status.Reason {
 	p := diagnose.PendingElection{
 		IsTilted: c.tilt, Start: c.electionStart(m), Rank: c.rank(m), Penalty: schedule.Penalty, Slot: c.slot(m),
 		Policy: c.heldBy(m), IsDiskFailing: c.disk.Failing, VotedFor: c.candidateName(m, m.ballot.Vote),
-		DiscoveryDetail: c.discoveryOpenSuffix(m), Attempts: m.election.attempts, Lost: m.election.lost, Queued: len(c.admission.queue),
+		Attempts: m.election.attempts, Lost: m.election.lost, Queued: len(c.admission.queue),
 	}
+	_, p.WhyDiscovering = c.takeCensus(m)
 	for _, hold := range schedule.Holds {
 		if left := hold.Until - c.now.Mono; left > 0 {
 			p.Holds = append(p.Holds, diagnose.ActiveHold{Name: hold.Name, Left: left, IsIndefinite: hold.Until >= farAway})
@@ -53,6 +54,12 @@ func (e explainer) attempt() []status.Reason {
 //
 // Rule: O-33.
 func (c *Core) replicaVerdicts(m *master) []status.Standing {
+	ranking := c.ranking(m)
+	return ranking.Standings()
+}
+
+// ranking gathers the outcome of the selection among m's replicas.
+func (c *Core) ranking(m *master) diagnose.Ranking {
 	d := c.decision(m)
 	ranking := diagnose.Ranking{Replicas: make([]diagnose.RankedReplica, len(m.replicas)), Selected: -1, Basis: d.Basis}
 	for k, r := range m.replicas {
@@ -67,5 +74,5 @@ func (c *Core) replicaVerdicts(m *master) []status.Standing {
 			ranking.Selected = k
 		}
 	}
-	return ranking.Standings()
+	return ranking
 }

@@ -74,11 +74,15 @@ func (c *Core) tlsFailures(m *master) (failures []diagnose.TLSFailure) {
 func (c *Core) downCause(m *master) string {
 	d := diagnose.DownMaster{
 		Silence: m.link.silence(c), DownAfter: m.downAfter, NeverReplied: m.link.neverReplied(),
-		DataLoss: m.unfitCause(), IsReplaced: m.seed.isReplaced, HasOtherNode: m.shard != nil && m.hasOtherNode(),
+		IsReplaced: m.seed.isReplaced, HasOtherNode: m.shard != nil && m.hasOtherNode(),
 		IsShutdownOverdue: m.shutdownDownTime() <= c.now.Mono, ShuttingDownFor: c.now.Mono - m.link.shutdown.SeenAt,
 		IsReplica: m.isLinkedSeed(), MasterHost: m.info.MasterHost, MasterPort: m.info.MasterPort,
 		MayHaveRestarted: m.syncDownTime() != farAway, IsSynchronous: m.synchronous(), HasCurrentInfo: m.reportedOnThisConnection(),
 	}
-	_, d.HostEvidence = c.hostEvidence(m)
+	if m.copies.unfit {
+		d.IsUnfit, d.DataLoss = true, diagnose.UnfitMaster(m.role == replication.Replica, m.copies.restart.LossText())
+	}
+	code, evidence := c.hostEvidence(m)
+	d.IsHostFailing, d.HostEvidence = code != "", evidence
 	return d.Cause()
 }

@@ -2,7 +2,6 @@ package sentinel
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"gosentinel/internal/wire/command"
@@ -98,16 +97,8 @@ func (c *Core) hasEligibleReplica(m *master) bool {
 
 // rejectionSummary lists why replicas cannot be promoted, for at most maxListedReasons of them.
 func (c *Core) rejectionSummary(m *master) string {
-	var reasons []string
-	for k, report := range c.decision(m).replicas() {
-		if report.Rejection.Applies() && len(reasons) < maxListedReasons {
-			reasons = append(reasons, m.replicas[k].name+": "+report.Rejection.String())
-		}
-	}
-	if len(m.replicas) == 0 {
-		return diagnose.NoReplicasKnown
-	}
-	return strings.Join(reasons, "; ")
+	ranking := c.ranking(m)
+	return ranking.Rejections(maxListedReasons)
 }
 
 // showFindings handles SENTINEL FINDINGS, which lists the current findings of one master or cluster, or of all.

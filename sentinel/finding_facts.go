@@ -8,6 +8,7 @@ import (
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/forwarding"
+	"gosentinel/sentinel/internal/hoststatus"
 	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
 )
@@ -95,14 +96,16 @@ func (c *Core) masterFacts(m *master) diagnose.Master {
 		IsODown: m.odown, HasMasterRole: m.role == replication.Master, IsClusterNode: m.isClusterNode(), WasImporting: m.copies.wasImporting,
 		HasMinReplicas: m.info.MinReplicas, ReplicasForWrites: m.replicasForWrites(),
 		HasNoGoodReplica: m.rejectsWrites(), HasRejectedWrites: m.hasRejectedWrites(), HasPausedWrites: c.hasPausedWrites(m),
-		IsLoading: m.loading(),
-		Loss:      m.copies.restart.Finding(c.now.Mono),
+		IsLoading: m.loading(), Loss: m.copies.restart.Finding(c.now.Mono),
 	}
 	if m.serverFailover > replication.NoFailover {
 		f.FailoverCommandFor = c.now.Mono - m.serverFailoverSince
 	}
 	if c.inMaintenance(m) && m.restartedUnassigned() && c.isHeldByMaintenance(m) {
-		f.IsUnassigned, f.Obstacle = true, c.rejoinObstacle(m, c.automaticDecision(m)).String()
+		f.IsUnassigned = true
+		if obstacle := c.rejoinObstacle(m, c.automaticDecision(m)); obstacle.Exists() {
+			f.Obstacle = obstacle
+		}
 	}
 	f.Preferred, f.PreferredBy = c.preferredServer(m)
 	return f
@@ -166,14 +169,14 @@ func (c *Core) conditionFacts(m *master) (all []diagnose.Condition) {
 
 // hostFacts returns the Sentinel hosts that have a problem: a failed save, an expiring certificate or a failing proxy.
 func (c *Core) hostFacts(m *master) (all []diagnose.Host) {
-	c.eachHost(m, func(i *instance, host string, s hostStatus) {
+	c.eachHost(m, func(i *instance, host string, s hoststatus.Status) {
 		h := diagnose.Host{Name: host, SaveError: s.NotSaved, Certificate: s.Certificate}
 		for _, p := range s.Proxies {
 			if c.isProxyFailureOf(m, p) {
-				h.FailingProxies = append(h.FailingProxies, diagnose.FailingProxy{ID: p.ID, Port: p.Port, Cause: p.Cause, Step: p.Step, IsLocal: p.IsLocal})
+				h.FailingProxies = append(h.FailingProxies, p.Failure())
 			}
 		}
-		if h.SaveError != "" || h.Certificate != (diagnose.Certificate{}) || h.FailingProxies != nil {
+		if s.HasOwnProblem() || h.FailingProxies != nil {
 			h.Subject, h.Renewal = c.subject(i), c.renewalGroup()
 			all = append(all, h)
 		}

@@ -145,8 +145,8 @@ func (c *Core) observeFormerMaster(r *replica) {
 // reportTakeover records lost writes if the latest change of master shows any, at most once for each change.
 func (c *Core) reportTakeover(m *master) {
 	t := &m.lostWrites.tracker
-	if evidence := t.TakeEvidence(); evidence != "" {
-		c.recordLostWrites(m, diagnose.WriteLoss{Former: t.FormerServer, Successor: m.addr, IsRestart: t.Takeover.IsSameServer, Evidence: evidence})
+	if t.ClaimReport() {
+		c.recordLostWrites(m, diagnose.WriteLoss{Former: t.FormerServer, Successor: m.addr, IsRestart: t.Takeover.IsSameServer, Evidence: t.Takeover.Evidence()})
 	}
 }
 
@@ -181,8 +181,7 @@ const lossWord = "LOSS"
 // master, may have the evidence.
 func (c *Core) shareLostWrites(p *peer) {
 	record := p.of.lostWrites.record
-	canReceive := p.connected() && p.link.isGosentinel && !p.isDisplaced() && !p.link.isFull()
-	if record.IsCurrent(c.now.Wall) && canReceive {
+	if record.IsCurrent(c.now.Wall) && p.acceptsShared() {
 		c.sendNow(&p.link.cmd, pending{kind: sendPlain, inst: &p.instance}, []string{"SENTINEL", "ACK", p.of.name, lossWord, record.String()})
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"gosentinel/internal/rules/service"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/hoststatus"
 	"gosentinel/sentinel/internal/problems"
 	"gosentinel/sentinel/status"
 )
@@ -34,14 +35,14 @@ func (ProxyService) isInput() {}
 
 // noteProxyService replaces the status of a local proxy, and sends the change to the peers.
 func (c *Core) noteProxyService(in ProxyService) {
-	c.proxies = slices.DeleteFunc(c.proxies, func(p ProxyService) bool { return p.ID == in.ID })
-	c.proxies = append(c.proxies, in)
+	c.proxies = slices.DeleteFunc(c.proxies, func(p hoststatus.Proxy) bool { return p.ID == in.ID })
+	c.proxies = append(c.proxies, hoststatus.Proxy(in))
 	c.shareChangedStatus()
 }
 
 // isProxyFailureOf reports whether p is failing in a way that should be a finding of m.
-func (c *Core) isProxyFailureOf(m *master, p ProxyService) bool {
-	if !isFailing(p) {
+func (c *Core) isProxyFailureOf(m *master, p hoststatus.Proxy) bool {
+	if !p.IsFailing() {
 		return false
 	}
 	// A proxy has nothing to add to an outage that this Sentinel sees itself.
@@ -72,12 +73,9 @@ func (c *Core) cannotServe(m *master) bool {
 
 // proxyDetails lists the embedded proxies of this Sentinel and of the peers that have reported theirs.
 func (c *Core) proxyDetails(m *master) (all []status.ProxyDetail) {
-	c.eachHost(m, func(i *instance, host string, s hostStatus) {
+	c.eachHost(m, func(i *instance, host string, s hoststatus.Status) {
 		for _, p := range s.Proxies {
-			detail := status.ProxyDetail{ID: p.ID, Error: p.Cause}
-			if host != "" && p.Port != 0 {
-				detail.Address = replication.Join(host, p.Port)
-			}
+			detail := p.Detail(host)
 			if i.kind == kindPeer {
 				detail.Sentinel = c.replicaName(i.addr)
 			}
@@ -91,8 +89,8 @@ func (c *Core) proxyDetails(m *master) (all []status.ProxyDetail) {
 // Sentinels: with fewer, the other peers may not have reported yet, or most clients use other endpoints.
 func (c *Core) allProxiesFail(m *master) bool {
 	failing, isAnyServing := 0, false
-	c.eachHost(m, func(_ *instance, _ string, status hostStatus) {
-		if slices.ContainsFunc(status.Proxies, func(p ProxyService) bool { return !c.isProxyFailureOf(m, p) || p.IsPartial }) {
+	c.eachHost(m, func(_ *instance, _ string, status hoststatus.Status) {
+		if slices.ContainsFunc(status.Proxies, func(p hoststatus.Proxy) bool { return !c.isProxyFailureOf(m, p) || p.IsPartial }) {
 			isAnyServing = true
 		} else if status.Proxies != nil {
 			failing++

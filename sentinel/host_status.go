@@ -2,13 +2,10 @@ package sentinel
 
 import (
 	"cmp"
-	"slices"
-	"time"
 
-	"gosentinel/internal/wire/escape"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
-	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/internal/hoststatus"
 )
 
 // This file shares with the peers what only a Sentinel itself can see, so that every Sentinel reports the
@@ -17,35 +14,11 @@ import (
 // Rule: O-147.
 
 const (
-	// hostWord marks a SENTINEL ACK that carries a hostStatus. The peers' ACL users may already run that command.
+	// hostWord marks a SENTINEL ACK that carries a hoststatus.Status. The peers' ACL users may already run that command.
 	hostWord = "HOST"
 	// hostStatusLasts allows for one lost report.
 	hostStatusLasts = 2*findingsPeriod + findingsPeriod/2
-	// maxHostStatusBytes has room for dozens of failing proxies of one group.
-	maxHostStatusBytes = 16 << 10
 )
-
-// hostStatus is the part of a Sentinel's own state that concerns one group. Except for ServerIPs, it only causes findings.
-type hostStatus struct {
-	NotSaved    string               `json:"not_saved,omitempty"`
-	Certificate diagnose.Certificate `json:"certificate,omitzero"` // only if it expires soon
-	Proxies     []ProxyService       `json:"proxies,omitempty"`
-
-	ServerIPs map[string]string `json:"server_ips,omitempty"` // by lower-case host name, for replication without DNS
-}
-
-func (h hostStatus) isEmpty() bool {
-	return h.NotSaved == "" && h.Certificate == (diagnose.Certificate{}) && h.Proxies == nil && h.ServerIPs == nil
-}
-
-func isFailing(p ProxyService) bool { return p.Cause != "" }
-
-// peerHost is the exchange of hostStatus with one peer.
-type peerHost struct {
-	status    hostStatus
-	expiresAt time.Duration
-	isShared  bool // the last status that this Sentinel sent was not empty
-}
 
 // StateUnwritable is the input that says that the permissions or the file system no longer seem to allow
 // a save. The Sentinel then tries one, so that it does not first meet the fault in an election.
@@ -54,8 +27,8 @@ type StateUnwritable struct{}
 func (StateUnwritable) isInput() {}
 
 // ownStatus returns the problems of this Sentinel's host, and the state of the embedded proxies of m's group.
-func (c *Core) ownStatus(m *master) hostStatus {
-	h := hostStatus{NotSaved: c.diskProblem().String()}
+func (c *Core) ownStatus(m *master) hoststatus.Status {
+	h := hoststatus.Status{NotSaved: c.diskProblem().String()}
 	if c.certificate.ExpiresSoon(c.now.Wall) {
 		h.Certificate = c.certificate
 	}
@@ -78,18 +51,18 @@ func (c *Core) ownName(m *master) string {
 
 func (c *Core) ownHost(m *master) string { return cmp.Or(c.announcedHost(), m.link.cmd.localIP) }
 
-// shareHostStatus sends this Sentinel's status to p. An empty status is sent only once, to clear the previous one, so
-// a healthy Sentinel without proxies or IPs to share causes no traffic.
+// shareHostStatus sends this Sentinel's status to p.
 func (c *Core) shareHostStatus(p *peer) {
 	status := c.ownStatus(p.of)
 	status.ServerIPs = c.serverIPs(p.of)
-	canSend := p.connected() && p.link.isGosentinel && !p.isDisplaced() && !p.link.isFull()
-	if !canSend || (status.isEmpty() && !p.host.isShared) {
-		return
+	if p.acceptsShared() && p.host.ClaimSend(status) {
+		c.sendNow(&p.link.cmd, pending{kind: sendPlain, inst: &p.instance}, []string{"SENTINEL", "ACK", p.of.name, hostWord, c.myID, status.Encode()})
 	}
-	p.host.isShared = !status.isEmpty()
-	text, _ := escape.Marshal(status) // strings and numbers cannot fail
-	c.sendNow(&p.link.cmd, pending{kind: sendPlain, inst: &p.instance}, []string{"SENTINEL", "ACK", p.of.name, hostWord, c.myID, string(text)})
+}
+
+// acceptsShared reports whether this Sentinel's own observations can be sent to p now.
+func (p *peer) acceptsShared() bool {
+	return p.connected() && p.link.isGosentinel && !p.isDisplaced() && !p.link.isFull()
 }
 
 // shareChangedStatus sends the status to all peers now, so that they do not keep reporting a fault after its repair.
@@ -103,8 +76,8 @@ func (c *Core) shareChangedStatus() {
 
 // unsavedPeers counts the peers that are up, but cannot vote if they need to save first.
 func (c *Core) unsavedPeers(m *master) (count int) {
-	c.eachHost(m, func(i *instance, _ string, status hostStatus) {
-		if i.kind == kindPeer && status.NotSaved != "" {
+	c.eachHost(m, func(i *instance, _ string, status hoststatus.Status) {
+		if i.kind == kindPeer && status.CannotSave() {
 			count++
 		}
 	})
@@ -114,36 +87,31 @@ func (c *Core) unsavedPeers(m *master) (count int) {
 // receiveHostStatus handles SENTINEL ACK <master> HOST <run ID> <JSON>. A report from an unknown Sentinel is
 // acknowledged but ignored.
 func (c *Core) receiveHostStatus(id ReqID, m *master, runID string, text []byte) {
-	var status hostStatus
-	if len(text) > maxHostStatusBytes || escape.Unmarshal(text, &status) != nil {
+	status, isValid := hoststatus.Parse(text)
+	if !isValid {
 		c.replyError(id, "ERR Invalid status of a host")
 		return
 	}
-	if p := m.findPeer(runID); p != nil {
-		isFirst := c.now.Mono >= p.host.expiresAt
-		p.host.status, p.host.expiresAt = status, c.now.Mono+hostStatusLasts
-		// The peer has dropped any report that arrived before it had discovered this Sentinel.
-		if isFirst && status.ServerIPs != nil {
-			c.shareHostStatus(p)
-		}
+	if p := m.findPeer(runID); p != nil && p.host.Receive(status, c.now.Mono, hostStatusLasts) {
+		c.shareHostStatus(p)
 	}
 	c.reply(id, resp.OK)
 }
 
 // eachHost visits this Sentinel, whose instance is m's, and each peer that is up and has reported.
-func (c *Core) eachHost(m *master, visit func(i *instance, host string, status hostStatus)) {
+func (c *Core) eachHost(m *master, visit func(i *instance, host string, status hoststatus.Status)) {
 	visit(&m.instance, c.ownHost(m), c.ownStatus(m))
 	for _, p := range m.peers {
-		if !p.sdown && c.now.Mono < p.host.expiresAt {
-			visit(&p.instance, p.addr.Shown(c.announceHostnames), p.host.status)
+		if !p.sdown && p.host.IsCurrent(c.now.Mono) {
+			visit(&p.instance, p.addr.Shown(c.announceHostnames), p.host.Received)
 		}
 	}
 }
 
 // impairedHosts counts the hosts that could not vote, make new connections or serve clients after another has failed.
 func (c *Core) impairedHosts(m *master) (count int) {
-	c.eachHost(m, func(_ *instance, _ string, status hostStatus) {
-		if status.NotSaved != "" || status.Certificate.HasExpired(c.now.Wall) || slices.ContainsFunc(status.Proxies, isFailing) {
+	c.eachHost(m, func(_ *instance, _ string, status hoststatus.Status) {
+		if status.IsImpaired(c.now.Wall) {
 			count++
 		}
 	})

@@ -5,10 +5,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/sentinel/internal/hoststatus"
+
 	"gosentinel/internal/rules/service"
 	"gosentinel/sentinel/status"
-
-	"github.com/stretchr/testify/require"
 )
 
 // Rule: O-147.
@@ -54,7 +56,7 @@ func TestPeersReportTheirOwnProblems(t *testing.T) {
 	require.Empty(t, problems())
 
 	report(p, `{`+failing+`}`)
-	for _, invalid := range []string{`{`, `{"not_saved":"` + strings.Repeat("x", maxHostStatusBytes) + `"}`} {
+	for _, invalid := range []string{`{`, `{"not_saved":"` + strings.Repeat("x", hoststatus.MaxBytes) + `"}`} {
 		require.Equal(t, "-ERR Invalid status of a host", report(p, invalid))
 	}
 	require.Len(t, problems(), 1)
@@ -70,7 +72,7 @@ func TestProxyFailureBelongsToItsShard(t *testing.T) {
 	reporters := func(p ProxyService) (names []string) {
 		p.Cause = "it fails"
 		for _, m := range shards {
-			if r.c.isProxyFailureOf(m, p) {
+			if r.c.isProxyFailureOf(m, hoststatus.Proxy(p)) {
 				names = append(names, m.name)
 			}
 		}

@@ -49,7 +49,7 @@ func (c *Core) shareServerIPs(m *master) {
 
 // ipOf returns the IP at which p last reported reaching a named server, or "" if the report is missing or unusable.
 func (p *peer) ipOf(a replication.Addr) string {
-	ips := p.host.status.ServerIPs
+	ips := p.host.Received.ServerIPs
 	if len(ips) == 0 {
 		return ""
 	}

@@ -84,13 +84,5 @@ func (c *Core) takeCensus(m *master) (total int, whyOpen refusal.Reason) {
 	return census.Take(peers, m.options.Quorum)
 }
 
-// discoveryOpenSuffix returns ": " and the reason why discovery is open, or "" if it is closed.
-func (c *Core) discoveryOpenSuffix(m *master) string {
-	if _, why := c.takeCensus(m); why != nil {
-		return ": " + why.String()
-	}
-	return ""
-}
-
 // markAsVoter makes p count toward the majority even if its identity is refuted later.
 func (p *peer) markAsVoter() { p.isEstablished = true }

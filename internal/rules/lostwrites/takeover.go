@@ -88,23 +88,51 @@ type Takeover struct {
 	Hellos                  Hellos
 }
 
+// sign is what shows that a takeover has lost writes.
+type sign uint8
+
+const (
+	noSign sign = iota
+	signUnreplicated
+	signShorterStream
+	signShorterFile
+	signFewerKeys
+	signNoKeys
+)
+
 // Evidence says why writes may be lost, or returns "".
 //
 // Rule: D-17.
 func (t *Takeover) Evidence() string {
+	switch f := &t.Former; t.signOfLoss() {
+	case signUnreplicated:
+		return "the former master has returned with " + plural.Count(int(t.unreplicatedBytes()), "more byte") + " in its append-only file than it had replicated"
+	case signShorterStream:
+		return "the former master had " + plural.Count(int(f.afterWrite.offset-t.Kept), "more byte") + " of the replication stream"
+	case signShorterFile:
+		return "its append-only file is " + plural.Count(int(f.aofSize-t.AOFSize), "byte") + " shorter than before, which only a rewrite just before the restart would explain"
+	case signFewerKeys:
+		return fmt.Sprintf("it has started with %s, and the former master had %d without an expiry time", plural.Count(int(t.Keys), "key"), f.lastingKeys)
+	case signNoKeys:
+		return "it has started without keys, although those of the former master had not expired"
+	}
+	return ""
+}
+
+func (t *Takeover) signOfLoss() sign {
 	switch {
 	case t.IsSynchronous && !t.IsRestart:
-		return "" // what only the former master has executed was never acknowledged
+		return noSign // what only the former master has executed was never acknowledged
 	case t.Kept < 0:
 		return t.missingKeys()
 	case t.unreplicatedBytes() > 0:
-		return "the former master has returned with " + plural.Count(int(t.unreplicatedBytes()), "more byte") + " in its append-only file than it had replicated"
+		return signUnreplicated
 	case !t.lacksWrites():
-		return ""
+		return noSign
 	case !t.IsRestart && !t.exceedsUsualLag():
-		return ""
+		return noSign
 	}
-	return "the former master had " + plural.Count(int(t.Former.afterWrite.offset-t.Kept), "more byte") + " of the replication stream"
+	return signShorterStream
 }
 
 // unreplicatedBytes judges a former master that has restarted, and so has lost its position. Its file has
@@ -146,23 +174,23 @@ func (t *Takeover) exceedsUsualLag() bool {
 }
 
 // missingKeys judges a server that has loaded a file without a position, or no file.
-func (t *Takeover) missingKeys() string {
+func (t *Takeover) missingKeys() sign {
 	f := &t.Former
 	hasOwnFile := t.IsSameServer && f.aofSize > 0
 	switch {
 	case !t.IsRestart:
-		return ""
+		return noSign
 	case hasOwnFile && t.AOFSize >= f.aofSize:
-		return "" // clients have deleted what is missing
+		return noSign // clients have deleted what is missing
 	case hasOwnFile && !t.showsRewrite():
-		return "its append-only file is " + plural.Count(int(f.aofSize-t.AOFSize), "byte") + " shorter than before, which only a rewrite just before the restart would explain"
+		return signShorterFile
 	case t.Keys < f.lastingKeys/2, t.Keys == 0 && f.lastingKeys > 0:
 		// Clients may have deleted keys since the last INFO, so a small difference alone shows nothing.
-		return fmt.Sprintf("it has started with %s, and the former master had %d without an expiry time", plural.Count(int(t.Keys), "key"), f.lastingKeys)
+		return signFewerKeys
 	case t.Keys == 0 && f.averageTTL > 2*(t.At-f.latest.at): // twice, because the server only estimates the average
-		return "it has started without keys, although those of the former master had not expired"
+		return signNoKeys
 	}
-	return ""
+	return noSign
 }
 
 // showsRewrite reports whether the append-only file is known to have been rewritten since the last INFO.

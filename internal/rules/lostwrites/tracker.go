@@ -68,12 +68,11 @@ func (t *Tracker) ObserveOther(addr replication.Addr, in *replication.Info, text
 	return false
 }
 
-// TakeEvidence returns the evidence that the takeover has lost writes, at most once, and otherwise "".
-func (t *Tracker) TakeEvidence() string {
+// ClaimReport reports whether the takeover has lost writes, at most once. Takeover.Evidence then says why.
+func (t *Tracker) ClaimReport() bool {
 	if t.isReported {
-		return ""
+		return false
 	}
-	evidence := t.Takeover.Evidence()
-	t.isReported = evidence != ""
-	return evidence
+	t.isReported = t.Takeover.signOfLoss() != noSign
+	return t.isReported
 }

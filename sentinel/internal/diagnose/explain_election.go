@@ -57,10 +57,12 @@ type PendingElection struct {
 	Failed []string
 
 	// The remaining fields are details of individual holds.
-	Policy                    refusal.Reason
-	IsDiskFailing             bool
-	VotedFor, DiscoveryDetail string
-	Attempts, Lost, Queued    int
+	Policy        refusal.Reason
+	IsDiskFailing bool
+	VotedFor      string
+	// WhyDiscovering is why discovery is open, or nil if it is closed.
+	WhyDiscovering         refusal.Reason
+	Attempts, Lost, Queued int
 }
 
 // Reason says when the election starts and what delays it.
@@ -118,7 +120,10 @@ func (p *PendingElection) describeHold(name quorum.HoldName) (why, rule string) 
 	case quorum.HoldPause:
 		return fmt.Sprintf("backoff after %s, %d lost in a row", plural.Count(p.Attempts, "attempt"), p.Lost), "E-37"
 	case quorum.HoldDiscovery:
-		return "peer discovery is in progress" + p.DiscoveryDetail, "E-18"
+		if p.WhyDiscovering != nil {
+			return "peer discovery is in progress: " + p.WhyDiscovering.String(), "E-18"
+		}
+		return "peer discovery is in progress", "E-18"
 	case quorum.HoldLeases:
 		return "proxies hold leases on the master", "P-23"
 	case quorum.HoldWithheld:

@@ -2,6 +2,7 @@ package diagnose
 
 import (
 	"slices"
+	"strings"
 
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/replication"
@@ -40,6 +41,20 @@ func (g *Ranking) Standings() []status.Standing {
 		}
 	}
 	return all
+}
+
+// Rejections lists why replicas cannot be promoted, for at most limit of them.
+func (g *Ranking) Rejections(limit int) string {
+	if len(g.Replicas) == 0 {
+		return NoReplicasKnown
+	}
+	var reasons []string
+	for _, r := range g.Replicas {
+		if r.Report.Rejection.Applies() && len(reasons) < limit {
+			reasons = append(reasons, r.Name+": "+r.Report.Rejection.String())
+		}
+	}
+	return strings.Join(reasons, "; ")
 }
 
 func (g *Ranking) standing(k int) status.Standing {

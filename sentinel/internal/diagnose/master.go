@@ -96,7 +96,7 @@ func (s *Snapshot) findDataRisks(found *List) {
 // Rule: SY-28.
 func (s *Snapshot) findMisplacedMaster(found *List) {
 	m := &s.Master
-	if m.PreferredBy == "" {
+	if m.Preferred == "" {
 		return
 	}
 	found.Add(CodeMasterNotPreferred, m.Subject, "master %s is not on a preferred server: %s ranks higher by %s", m.Address(), m.Preferred, m.PreferredBy).

@@ -5,6 +5,7 @@ import (
 
 	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/rules/health"
+	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
 )
 
@@ -120,9 +121,9 @@ func (s *Snapshot) findUnassigned(found *List) {
 	endMaintenance := func() string { return advice.Gosentinel("maintenance", "off", s.Group.Name) }
 	m := &s.Master
 	if m.IsUnassigned {
-		obstacle, step := m.Obstacle, "To let the Sentinels select the best copy, run "+endMaintenance()
+		obstacle, step := refusal.Text(m.Obstacle), "To let the Sentinels select the best copy, run "+endMaintenance()
 		switch {
-		case obstacle == "":
+		case m.Obstacle == nil:
 			obstacle = "the other Sentinels refuse their votes, as they do during an unfinished import"
 			step = "Run " + advice.Gosentinel("status") + " on another host for their reason"
 		case m.WasImporting:

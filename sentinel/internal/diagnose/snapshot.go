@@ -105,9 +105,10 @@ type Master struct {
 	// HeldBy is why no failover starts, or nil. It is needed only if IsODown.
 	HeldBy refusal.Reason
 
-	// The reasons below also appear in explanations or in the log. Each is "" if it does not apply.
-	Loss     string // what shows that it has restarted with less data
-	Obstacle string // why it cannot resume its role, if IsUnassigned
+	// Loss describes what shows that it has restarted with less data, or is "".
+	Loss string
+	// Obstacle is why it cannot resume its role, if IsUnassigned. It is nil if this Sentinel knows of none.
+	Obstacle refusal.Reason
 }
 
 // Replica has the facts about a known replica.

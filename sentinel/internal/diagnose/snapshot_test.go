@@ -227,11 +227,11 @@ func TestServerFindings(t *testing.T) {
 			s.Replicas[0].HasStalledDisk, s.Master.HasStalledDisk, s.Master.IsDown = true, true, true
 		}, "stalled-disk h2:6379: …"),
 		when("unassigned", func(s *Snapshot) {
-			s.Master.IsUnassigned, s.Master.Obstacle, s.Replicas[0].IsUnassigned = true, "why", true
+			s.Master.IsUnassigned, s.Master.Obstacle, s.Replicas[0].IsUnassigned = true, refusal.Quoted("why"), true
 		},
 			"unassigned mm: …: why. To let the Sentinels select …maintenance off mm…", "unassigned h2:6379: …. Back up that replica …"),
 		when("unassigned after an import", func(s *Snapshot) {
-			s.Master.IsUnassigned, s.Master.Obstacle, s.Replicas[0].IsUnassigned, s.Master.WasImporting = true, "why", true, true
+			s.Master.IsUnassigned, s.Master.Obstacle, s.Replicas[0].IsUnassigned, s.Master.WasImporting = true, refusal.Quoted("why"), true, true
 		}, "unassigned mm: …: why. Repeat the import …", "unassigned h2:6379: …. Repeat the import …"),
 		when("unassigned by the peers", func(s *Snapshot) { s.Master.IsUnassigned, s.Master.WasImporting = true, true }, "unassigned mm: … refuse their votes, … on another host for their reason"),
 	)

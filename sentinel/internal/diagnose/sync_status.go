@@ -32,6 +32,9 @@ type SyncWait struct {
 	Alternative string
 }
 
+// IsWaiting reports whether there is anything to wait for.
+func (w SyncWait) IsWaiting() bool { return w != SyncWait{} }
+
 // String returns the cause with its alternative.
 func (w SyncWait) String() string {
 	if w.Alternative == "" {
@@ -165,7 +168,7 @@ func (g *BlockedGroup) Wait() SyncWait {
 func (g *BlockedGroup) waitForFailover() SyncWait {
 	switch {
 	// A server that is being promoted may not reply, which is no reason to suggest FORCE.
-	case g.Failover.Cause != "" && !g.IsPromoting:
+	case g.Failover.IsWaiting() && !g.IsPromoting:
 		return SyncWait{"the master is down, and the failover is blocked: " + g.Failover.Cause, g.Failover.Alternative}
 	case g.Hold != nil:
 		return SyncWait{Cause: "the master is down, and the failover is on hold: " + g.Hold.String()}

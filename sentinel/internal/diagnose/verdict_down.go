@@ -15,14 +15,16 @@ type DownMaster struct {
 	Silence, DownAfter time.Duration
 	NeverReplied       bool
 
-	// DataLoss describes how the master has lost data or its role in a restart, or is "".
+	// IsUnfit means that the master has lost data or its role in a restart, as DataLoss describes.
+	IsUnfit  bool
 	DataLoss string
 	// IsReplaced means that the configured master replicates from a server that has replaced it.
 	IsReplaced bool
 	// HasOtherNode means that another cluster node replies at the master's address.
 	HasOtherNode bool
-	// HostEvidence describes why its host counts as refusing or unreachable, or is "".
-	HostEvidence string
+	// IsHostFailing means that its host counts as refusing or unreachable, as HostEvidence describes.
+	IsHostFailing bool
+	HostEvidence  string
 
 	IsShutdownOverdue bool
 	ShuttingDownFor   time.Duration
@@ -50,13 +52,13 @@ func UnfitMaster(isReplica bool, loss string) string {
 func (d *DownMaster) Cause() string {
 	responds := d.Silence <= d.DownAfter
 	switch {
-	case d.DataLoss != "" && responds:
+	case d.IsUnfit && responds:
 		return d.DataLoss
 	case d.IsReplaced && responds:
 		return "the configured master is a replica of a server that has replaced it"
 	case d.HasOtherNode:
 		return "another node has the master's address"
-	case d.HostEvidence != "":
+	case d.IsHostFailing:
 		return d.HostEvidence
 	case d.IsShutdownOverdue && responds:
 		return fmt.Sprintf("the master began to shut down %s ago, down-after is %s", status.Lasting(d.ShuttingDownFor), status.Lasting(d.DownAfter))

@@ -76,15 +76,15 @@ func TestOutageNamesTheFirstCause(t *testing.T) {
 
 func TestDownCause(t *testing.T) {
 	for want, d := range map[string]DownMaster{
-		"no valid PING reply for 60 s": {Silence: time.Minute, DataLoss: "lost", IsReplaced: true, MayHaveRestarted: true},
+		"no valid PING reply for 60 s": {Silence: time.Minute, IsUnfit: true, DataLoss: "lost", IsReplaced: true, MayHaveRestarted: true},
 		"since monitoring began":       {Silence: time.Minute, NeverReplied: true},
-		"lost":                         {DataLoss: "lost", HasOtherNode: true},
-		"refused":                      {Silence: time.Minute, HostEvidence: "refused"},
+		"lost":                         {IsUnfit: true, DataLoss: "lost", HasOtherNode: true},
+		"refused":                      {Silence: time.Minute, IsHostFailing: true, HostEvidence: "refused"},
 		"a replica of h:1":             {IsReplica: true, MasterHost: "h", MasterPort: 1},
 		"a restart is not ruled out":   {MayHaveRestarted: true, IsSynchronous: true},
 		"may lack acknowledged writes": {MayHaveRestarted: true, IsSynchronous: true, HasCurrentInfo: true},
-		"restarted as a replica":       {DataLoss: UnfitMaster(true, "is empty")},
-		"the master is empty":          {DataLoss: UnfitMaster(false, "is empty")},
+		"restarted as a replica":       {IsUnfit: true, DataLoss: UnfitMaster(true, "is empty")},
+		"the master is empty":          {IsUnfit: true, DataLoss: UnfitMaster(false, "is empty")},
 		"waits to be promoted":         {MayHaveRestarted: true},
 	} {
 		require.Contains(t, d.Cause(), want)
