@@ -12,6 +12,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/hello"
 	"gosentinel/sentinel/internal/problems"
 )
@@ -210,7 +211,7 @@ func (c *Core) querySeed(rc *redisCluster) {
 	now := c.now.Mono
 	if rc.seedLink != 0 && now-rc.seedDialedAt >= seedTimeout {
 		c.emitNow(Hangup{Link: rc.seedLink})
-		c.failSeedQuery(rc, "timed out")
+		c.failSeedQuery(rc, diagnose.SeedTimedOut)
 	}
 	hasFreshView := len(rc.shards) > 0 && now-rc.viewAt < 2*viewPeriod
 	if rc.seedLink != 0 || hasFreshView {

@@ -3,10 +3,6 @@ package sentinel
 import (
 	"slices"
 	"strings"
-
-	"gosentinel/conf"
-	"gosentinel/sentinel/internal/cmdargs"
-	"gosentinel/sentinel/internal/refusal"
 )
 
 // optionsOrRefuse returns the target of SENTINEL SET: a master, or a cluster and the template of its shards' options.
@@ -47,18 +43,4 @@ func (c *Core) mastersOrRefuse(in Request) (masters []*master, known bool) {
 		return []*master{m}, true
 	}
 	return nil, false
-}
-
-// inapplicableOption returns the refusal if an option does not apply to the target of SENTINEL SET, or nil. The target is
-// the cluster rc, or a plain master if rc is nil.
-//
-// Rule: CL-2.
-func inapplicableOption(o cmdargs.Option, rc *redisCluster) refusal.Reason {
-	switch {
-	case rc != nil && !o.IsOf(conf.OfClusters):
-		return refusal.NotForClusters{Option: cmdargs.Echo(o.Typed)}
-	case rc == nil && !o.IsOf(conf.OfMasters):
-		return refusal.UnknownSetOption{Option: cmdargs.Echo(o.Typed)}
-	}
-	return nil
 }

@@ -155,7 +155,7 @@ func (c *Core) shardDecisionIgnoringMaintenance(m *master) cluster.Decision {
 	}
 	// An outdated decision must not start an election.
 	if d.Act != cluster.Wait && rc.sweep.pending {
-		return cluster.Decision{Row: d.Row, Because: "the state of the cluster has just changed"}
+		return d.Outdated()
 	}
 	// Waking earlier would find the same decider, and so the same decision.
 	if d.Until > 0 {

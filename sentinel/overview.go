@@ -199,17 +199,22 @@ func (c *Core) followsCurrentMaster(r *replica) bool {
 
 func (c *Core) peerDetail(p *peer) status.PeerDetail {
 	x := status.PeerDetail{
-		Address: c.replicaName(p.addr), RunID: p.runID, Kind: "original", State: p.stateName(),
+		Address: c.replicaName(p.addr), RunID: p.runID, Kind: p.programName(), State: p.stateName(),
 		PongAgeMS: ms(c.now.Mono - p.link.lastOK), HelloAgeMS: ms(c.now.Mono - p.helloReceivedAt), SaysDown: p.reportsDown(c), Counts: p.countsAsVoter(),
-	}
-	if p.link.isGosentinel {
-		x.Kind = "gosentinel"
 	}
 	x.Reachability = c.reachability(&p.instance)
 	x.Flags = string(c.printer().appendFlags(nil, &p.instance))
 	leader, epoch := p.voteAt(c, c.now.Mono)
 	x.Vote, x.VoteEpoch = string(leader), uint64(epoch)
 	return x
+}
+
+// programName returns the API's code for the program that p runs.
+func (p *peer) programName() string {
+	if p.link.isGosentinel {
+		return "gosentinel"
+	}
+	return "original"
 }
 
 // ReportingPeers returns the addresses, by run ID, of the peers that can be queried for the reports

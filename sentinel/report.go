@@ -172,10 +172,7 @@ func (c *Core) reportVoteReply(m *master, p *peer, v quorum.VoteReply, epoch quo
 	if m.openReport == nil {
 		return
 	}
-	vote := status.CountedVote{Peer: c.replicaName(p.addr), RunID: p.runID, Kind: "original", Voice: v.String(), Epoch: uint64(epoch)}
-	if p.link.isGosentinel {
-		vote.Kind = "gosentinel"
-	}
+	vote := status.CountedVote{Peer: c.replicaName(p.addr), RunID: p.runID, Kind: p.programName(), Voice: v.String(), Epoch: uint64(epoch)}
 	m.openReport.VoteReply(c.now.Mono, vote)
 }
 

@@ -47,7 +47,7 @@ func (o *Overview) Diagnose(e *Explanation, others ...Finding) *Diagnosis {
 		// No other server has the import's data, so a failover is no alternative.
 		f.InMaintenance, f.NeedsForce = false, false
 		// The last INFO of a master that is down still shows the import.
-		if f.DownCause == "" || f.MasterResponds {
+		if !f.IsDown() || f.MasterResponds {
 			f.Findings = append(f.Findings, diagnosis.Finding{Code: diagnosis.Importing, Server: p.Address, Cause: p.Sentence()})
 		}
 	}

@@ -117,6 +117,11 @@ type Decision struct {
 	Because string
 }
 
+// Outdated returns the Wait that replaces d once the facts behind it have changed.
+func (d Decision) Outdated() Decision {
+	return Decision{Row: d.Row, Because: "the state of the cluster has just changed"}
+}
+
 // half is how many masters have to be up for an election of the cluster.
 func (o *Outlook) half() int { return len(o.Shards)/2 + 1 }
 

@@ -44,8 +44,8 @@ type Choice struct {
 	AwaitsFormerMember bool
 	// Bars say why the mode excludes each server, or are nil.
 	Bars []replication.Bar
-	// Advantages say what Server has over each other server, or are "" if the usual ranking decides.
-	Advantages []string
+	// Advantages say what Server has over each other server.
+	Advantages []Advantage
 	// Streaming are the other member replicas that still receive the master's stream, and Trails
 	// says that Server is still catching up with one. See levelReplicas.
 	Streaming []int
@@ -75,7 +75,7 @@ func (r *Record) Decide(servers []Server, request Request) Choice {
 	c := s.choose()
 	c.Assessment = a
 	c.Bars = make([]replication.Bar, len(servers))
-	c.Advantages = make([]string, len(servers))
+	c.Advantages = make([]Advantage, len(servers))
 	for k := range servers {
 		if k == c.Server || k == c.Awaited {
 			continue
@@ -177,30 +177,30 @@ func (s *selection) prefers(k, other int) bool {
 	return preferred
 }
 
-// compare is prefers with the winner's advantage, which is "" if the usual ranking decides.
-func (s *selection) compare(k, other int) (preferred bool, advantage string) {
+// compare is prefers with the winner's advantage, which is NoAdvantage if the usual ranking decides.
+func (s *selection) compare(k, other int) (preferred bool, advantage Advantage) {
 	a, b := &s.servers[k], &s.servers[other]
 	switch {
 	case a.Promotable != b.Promotable:
-		return a.Promotable, "may be promoted"
+		return a.Promotable, IsPromotable
 	case s.isValid(k) != s.isValid(other):
-		return s.isValid(k), "is a member that has reported its data"
+		return s.isValid(k), IsValidMember
 	case s.qualifies(k) != s.qualifies(other):
-		return s.qualifies(k), "has every acknowledged write"
+		return s.qualifies(k), HasEveryWrite
 	case a.isMaster() != b.isMaster():
 		// Clients that bypass the proxies may have written to it.
-		return a.isMaster(), "is a master already"
+		return a.isMaster(), IsMasterAlready
 	case other == bestcopy.Master:
 		// A configured master that has kept running was demoted on purpose. One that has restarted keeps its place.
-		return s.isValid(other), ""
+		return s.isValid(other), NoAdvantage
 	case a.StaleFile != b.StaleFile:
-		return b.StaleFile, "has a complete append-only file"
+		return b.StaleFile, HasCompleteFile
 	case s.hasFollowers(k) != s.hasFollowers(other):
-		return s.hasFollowers(k), "runs a version that enough members can follow"
+		return s.hasFollowers(k), HasFollowers
 	case !s.Planned && s.offsetOf(k) != s.offsetOf(other):
-		return s.offsetOf(k) > s.offsetOf(other), "is further ahead, so that the other needs no full sync"
+		return s.offsetOf(k) > s.offsetOf(other), IsFurtherAhead
 	}
-	return replication.Better(a.Candidate, b.Candidate), ""
+	return replication.Better(a.Candidate, b.Candidate), NoAdvantage
 }
 
 func (s *Server) isMaster() bool { return s.Info != nil && s.Info.Role == replication.Master }

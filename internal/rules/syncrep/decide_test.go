@@ -153,7 +153,7 @@ func TestPreviewNamesTheMemberThatIsPromoted(t *testing.T) {
 	}
 	choice = decide(r, servers, Request{Planned: true})
 	require.Equal(t, 2, choice.Server)
-	require.Contains(t, choice.Advantages[1], "version")
+	require.Contains(t, choice.Advantages[1].String(), "version")
 }
 
 // Rule: SY-19.

@@ -1,9 +1,11 @@
 package cmdargs
 
 import (
+	"slices"
 	"strings"
 
 	"gosentinel/conf"
+	"gosentinel/sentinel/internal/refusal"
 )
 
 // Option is one option of SENTINEL SET, with as many values as it takes.
@@ -28,6 +30,55 @@ func FirstOption(args [][]byte) Option {
 		o.Args = append(o.Args, string(v))
 	}
 	return o
+}
+
+// Target describes the master or cluster whose options SENTINEL SET changes.
+type Target struct {
+	IsCluster     bool
+	PassFile      *conf.SecretFile // the file that overrides auth-pass, or nil
+	DeniesScripts bool
+	NotExecutable []string // the scripts of the command that cannot be run
+}
+
+// Apply stores the option in options, or returns why it is rejected.
+func (o Option) Apply(options *conf.Options, to Target) refusal.Reason {
+	if why := o.whyForbidden(to); why != nil {
+		return why
+	}
+	before := options.Clone()
+	if bad, ok := o.Set(options, o.Args); !ok {
+		return refusal.InvalidSetValue{Option: Echo(o.Typed), Value: Echo(bad)}
+	}
+	// An older conflict is tolerated, so that it can be repaired one option at a time.
+	if options.HasConflict() && !before.HasConflict() {
+		conflict := options.Conflict()
+		*options = before
+		return refusal.Quoted("ERR " + conflict)
+	}
+	return nil
+}
+
+// whyForbidden returns why the option must not be set, whatever the other options are, or nil.
+//
+// Rule: CL-2.
+func (o Option) whyForbidden(to Target) refusal.Reason {
+	switch {
+	case o.Option == nil:
+		return refusal.UnknownSetOption{Option: Echo(o.Typed)}
+	case slices.ContainsFunc(o.Args, func(s string) bool { return !conf.ValidText(s) }):
+		return refusal.Quoted(InvalidCharacter)
+	case to.IsCluster && !o.IsOf(conf.OfClusters):
+		return refusal.NotForClusters{Option: Echo(o.Typed)}
+	case !to.IsCluster && !o.IsOf(conf.OfMasters):
+		return refusal.UnknownSetOption{Option: Echo(o.Typed)}
+	case to.PassFile != nil && o.Name == "auth-pass":
+		return refusal.Quoted(OverriddenBy(to.PassFile))
+	case o.IsScript() && to.DeniesScripts:
+		return refusal.ScriptsDenied
+	case o.IsScript() && o.Args[0] != "" && slices.Contains(to.NotExecutable, o.Args[0]):
+		return refusal.Quoted("ERR " + o.Script)
+	}
+	return nil
 }
 
 // Redacted returns the option as the +set event shows it, without a password.

@@ -180,6 +180,9 @@ func (c *UnknownCluster) Find(l *List) {
 		Advise("Check that %s is reachable, and set auth-user and auth-pass with SENTINEL SET %s", strings.Join(c.Seeds, " or "), syntax.RedisWord(c.Name))
 }
 
+// SeedTimedOut is the error of a seed that has not replied in time.
+const SeedTimedOut = "timed out"
+
 func whyTopologyUnknown(seedError string) string {
 	if seedError == "" {
 		return "no node has replied yet"

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"gosentinel/internal/rules/bestcopy"
+	"gosentinel/internal/rules/syncrep"
 	"gosentinel/replication"
 	"gosentinel/sentinel/status"
 )
@@ -16,8 +17,8 @@ type RankedReplica struct {
 	HasInfo     bool
 	// IsPromoted means that this Sentinel's failover has already chosen it.
 	IsPromoted bool
-	// SyncAdvantage says why synchronous mode ranks the selected replica above this one, or is "".
-	SyncAdvantage string
+	// SyncAdvantage says why synchronous mode ranks the selected replica above this one.
+	SyncAdvantage syncrep.Advantage
 }
 
 // Ranking is the outcome of the selection among a master's replicas.
@@ -108,8 +109,8 @@ func (g *Ranking) whySelected() (by, text string) {
 
 // advantageOver returns the criterion by which the selected replica ranks above r, and a phrase for it.
 func (g *Ranking) advantageOver(r *RankedReplica) (by, text string) {
-	if r.SyncAdvantage != "" {
-		return "synchronous_mode", r.SyncAdvantage
+	if r.SyncAdvantage != syncrep.NoAdvantage {
+		return "synchronous_mode", r.SyncAdvantage.String()
 	}
 	return replication.Advantage(g.Replicas[g.Selected].Report.Candidate, r.Report.Candidate)
 }

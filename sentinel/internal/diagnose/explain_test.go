@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/rules/bestcopy"
+	"gosentinel/internal/rules/syncrep"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/status"
@@ -68,7 +69,7 @@ func TestOnlyFiniteHoldsHaveATimeLeft(t *testing.T) {
 func TestStandingsBeginWithTheSelectedReplica(t *testing.T) {
 	g := Ranking{Selected: 2, Basis: bestcopy.Current, Replicas: []RankedReplica{
 		{Name: "a", Report: &bestcopy.Report{Rejection: replication.Rejection{Cause: replication.RejectedDown}}},
-		{Name: "b", Report: &bestcopy.Report{}, SyncAdvantage: "has more data"},
+		{Name: "b", Report: &bestcopy.Report{}, SyncAdvantage: syncrep.HasEveryWrite},
 		{Name: "c", Report: &bestcopy.Report{}},
 	}}
 	var lines []string
@@ -76,6 +77,6 @@ func TestStandingsBeginWithTheSelectedReplica(t *testing.T) {
 		lines = append(lines, s.Replica+" "+s.Verdict+": "+s.Because)
 	}
 	require.Equal(t, []string{
-		"c would be promoted: it has more data, b is the next choice", "a rejected: down", "b eligible: c has more data",
+		"c would be promoted: it has every acknowledged write, b is the next choice", "a rejected: down", "b eligible: c has every acknowledged write",
 	}, lines)
 }

@@ -95,9 +95,12 @@ func (f *Fleet) hasWorkingProxy(now time.Duration) bool {
 	return false
 }
 
+// hasRefusal reports whether a proxy refuses all commands. Its report has only the server's error text.
+func (f *Fleet) hasRefusal(now time.Duration) bool { return f.Refusal(now) != "" }
+
 // AllRefuse reports whether the servers refuse the login of every proxy, embedded or not.
 func (f *Fleet) AllRefuse(now time.Duration) bool {
-	return f.Refusal(now) != "" && !f.hasWorkingProxy(now)
+	return f.hasRefusal(now) && !f.hasWorkingProxy(now)
 }
 
 // IsLockedOut reports whether a proxy cannot log in, and no other proxy can carry the writes.
