@@ -53,14 +53,14 @@ func (c *Core) syncStatus(m *master) status.SyncStatus {
 	if c.enforcingSentinels(m) < quorum.Majority(m.voters()) {
 		s.State, s.Reason = status.SyncActivating, diagnose.SyncUnconfirmed
 	}
-	risk, level := c.syncRisk(m, members, s.Members)
-	s.Risk, s.IsAtRisk, s.NoSpare = risk, level != diagnose.SyncSafe, level == diagnose.SyncWithoutSpare
+	s.Risk, s.NoSpare = c.syncRisk(m, members, s.Members)
 	s.Refusal = m.fleet.Refusal(c.now.Mono)
 	return s
 }
 
-// syncRisk describes the worst problem among the members of a group that accepts writes, and returns its level.
-func (c *Core) syncRisk(m *master, members diagnose.SyncMembers, listed []status.SyncMember) (string, diagnose.SyncRiskLevel) {
+// syncRisk describes the worst problem among the members of a group that accepts writes, or returns "". isOnlySpare
+// means that the only problem is the loss of a spare member.
+func (c *Core) syncRisk(m *master, members diagnose.SyncMembers, listed []status.SyncMember) (risk string, isOnlySpare bool) {
 	risks := diagnose.SyncRisks{Members: members, MasterInfo: &m.info, Unfit: c.unfitServer(m, func(i *instance) bool { return m.sync.isMember(i.addr) })}
 	isNeverPromoted := func(r *replica) bool {
 		return members.Record.HasProcess(r.runID) && c.candidateSetting(r) == candidateNever

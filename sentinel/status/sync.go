@@ -45,8 +45,6 @@ type SyncStatus struct {
 
 	// Alternative is the command that accepts a loss instead of the wait that Reason describes, or "".
 	Alternative string `json:"-"`
-	// IsAtRisk means that there is a Risk. Only the Sentinel's own value has it.
-	IsAtRisk bool `json:"-"`
 	// IsSettling means that the master may already accept writes, although its last INFO does not show that.
 	IsSettling bool `json:"-"`
 }
@@ -58,6 +56,9 @@ func (s *SyncStatus) Summary() string {
 	}
 	return strings.TrimSuffix(string(s.State)+": "+s.Reason, ": ")
 }
+
+// IsAtRisk reports whether there is a Risk, which this format has only as text.
+func (s *SyncStatus) IsAtRisk() bool { return s.Risk != "" }
 
 // Loading reports whether a member is loading its data, which ends without an operator.
 func (s *SyncStatus) Loading() bool {

@@ -63,7 +63,7 @@ func (g *SyncGroup) Find(l *List) {
 	switch {
 	case s.NoSpare:
 		l.Add(CodeSyncNoSpare, g.LostSpare, "%s", s.Risk)
-	case s.IsAtRisk:
+	case s.IsAtRisk():
 		l.Add(CodeSyncAtRisk, g.Master, "%s", s.Risk)
 	}
 	g.findMissingMembers(l)
@@ -107,7 +107,7 @@ func (g *SyncGroup) findMissingMembers(l *List) {
 		return
 	}
 	effect := "the group tolerates fewer failures"
-	if g.Status.IsAtRisk || g.Status.State != status.SyncActive {
+	if g.Status.IsAtRisk() || g.Status.State != status.SyncActive {
 		effect = "a failover may be blocked"
 	}
 	l.Add(CodeSyncMemberMissing, g.Master, "%s, so %s", strings.Join(missing, ", "), effect).
@@ -136,7 +136,7 @@ func ExplainSync(s *status.SyncStatus, peer *UnsupportedPeer) status.Reason {
 	if s.Refusal != "" {
 		r.Sub = append(r.Sub, status.Reason{Code: "sync_refusal", OK: status.Bad, Rule: "SY-18", Text: "a proxy refuses all commands: " + s.Refusal})
 	}
-	if s.IsAtRisk {
+	if s.IsAtRisk() {
 		r.Sub = append(r.Sub, status.Reason{Code: "sync_risk", OK: status.Bad, Rule: "SY-5", Text: s.Risk})
 	}
 	if peer != nil {

@@ -220,36 +220,26 @@ type SyncRisks struct {
 	LostSpare string
 }
 
-// SyncRiskLevel says how serious a risk is.
-type SyncRiskLevel uint8
-
-// The levels of risk.
-const (
-	SyncSafe           SyncRiskLevel = iota
-	SyncWithoutSpare                 // a failover would still be safe
-	SyncFailoverAtRisk               // a failover could be blocked or lose writes
-)
-
-// Worst returns the most serious risk, with its description.
-func (r *SyncRisks) Worst() (text string, level SyncRiskLevel) {
+// Worst describes the most serious risk, or returns "". isOnlySpare means that a failover would still be safe.
+func (r *SyncRisks) Worst() (risk string, isOnlySpare bool) {
 	const loss = "a failover could lose writes, because "
 	record := r.Members.Record
 	missing := r.Members.describeMissing(1)
 	twin := record.Twin(r.MasterInfo)
 	switch {
 	case record.Quorum() > len(record.Members)-1-len(missing):
-		return "a failover would be blocked, because " + strings.Join(missing, ", "), SyncFailoverAtRisk
+		return "a failover would be blocked, because " + strings.Join(missing, ", "), false
 	case r.Unfit != nil:
-		return loss + "member " + r.Unfit.String(), SyncFailoverAtRisk
+		return loss + "member " + r.Unfit.String(), false
 	case twin != nil:
-		return loss + "the master lists several replicas as " + twin.Name() + "; give each its own replica-announce-ip or replica-announce-port", SyncFailoverAtRisk
+		return loss + "the master lists several replicas as " + twin.Name() + "; give each its own replica-announce-ip or replica-announce-port", false
 	case r.NeverPromoted != "":
 		return "a failover could be blocked, because member " + r.NeverPromoted + " confirms writes but is never promoted. " +
-			"It leaves once all Sentinels have that candidate setting and enough other replicas are in sync", SyncFailoverAtRisk
+			"It leaves once all Sentinels have that candidate setting and enough other replicas are in sync", false
 	case r.LostSpare != "":
-		return "the loss of one more server would stop the group, because " + r.LostSpare + " is not a working member", SyncWithoutSpare
+		return "the loss of one more server would stop the group, because " + r.LostSpare + " is not a working member", true
 	}
-	return "", SyncSafe
+	return "", false
 }
 
 // IsSyncImpaired reports whether proxies accept no writes. s is nil while the mode is off.

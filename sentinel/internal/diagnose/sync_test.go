@@ -75,7 +75,7 @@ func TestWithheldLeases(t *testing.T) {
 // Rule: O-121.
 func TestSyncFindings(t *testing.T) {
 	blocked := &status.SyncStatus{State: status.SyncBlocked}
-	degraded := &status.SyncStatus{State: status.SyncActive, IsAtRisk: true, Risk: "a risk", Members: membersWith(syncrep.Valid, syncrep.Unreachable).List()}
+	degraded := &status.SyncStatus{State: status.SyncActive, Risk: "a risk", Members: membersWith(syncrep.Valid, syncrep.Unreachable).List()}
 	for name, tc := range map[string]struct {
 		group SyncGroup
 		want  []Code

@@ -132,7 +132,7 @@ func (r *Readiness) electionObstacle() obstacle {
 
 func (r *Readiness) promotionObstacle() obstacle {
 	switch {
-	case r.Sync != nil && r.Sync.IsAtRisk && !r.Sync.NoSpare: // a lost spare does not block the next failover (O-120)
+	case r.Sync != nil && r.Sync.IsAtRisk() && !r.Sync.NoSpare: // a lost spare does not block the next failover (O-120)
 		return obstacleSyncRisk
 	case r.Candidate == "":
 		return obstacleNoCandidate

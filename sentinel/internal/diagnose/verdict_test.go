@@ -17,7 +17,7 @@ var threeSentinels = Electorate{Voters: 3, Usable: 3, Quorum: 2}
 //
 // Rule: O-32.
 func TestReadinessNamesTheFirstObstacle(t *testing.T) {
-	r := Readiness{Electorate: threeSentinels, Candidate: "r:1", Sync: &status.SyncStatus{State: status.SyncActive, IsAtRisk: true, Risk: "a risk", NoSpare: true, Refusal: "NOAUTH"}}
+	r := Readiness{Electorate: threeSentinels, Candidate: "r:1", Sync: &status.SyncStatus{State: status.SyncActive, Risk: "a risk", NoSpare: true, Refusal: "NOAUTH"}}
 	verdict, sentence := r.Verdict()
 	require.Equal(t, status.VerdictReady, verdict)
 	require.Equal(t, "up, ready to fail over to r:1", sentence)
