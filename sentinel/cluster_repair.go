@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/base/plural"
 	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
@@ -174,13 +173,12 @@ func (rc *redisCluster) repairCommand(i, first *instance) (to *instance, command
 // It has its own deadline, so that the operator gets a reply even if a node sends none.
 type forgetOperation struct {
 	scheduleEntry
-	of        *redisCluster
-	id        ReqID
-	node      string             // the ID to forget
-	sentAt    time.Duration      // when the commands were sent
-	awaits    map[*instance]bool // the nodes that have not replied
-	failed    []string           // the addresses of the nodes that still list it
-	lastError string             // the last error reply, with a leading ": "
+	of     *redisCluster
+	id     ReqID
+	node   string             // the ID to forget
+	sentAt time.Duration      // when the commands were sent
+	awaits map[*instance]bool // the nodes that have not replied
+	result cluster.ForgetResult
 }
 
 // forgetTimeout is how long the reply to the operator waits for all nodes.
@@ -232,15 +230,15 @@ func (c *Core) checkForgetNode(rc *redisCluster, node string, force bool) error 
 	return rc.view.CheckForget(&request)
 }
 
-// handleForgetReply handles one node's reply to CLUSTER FORGET. "Unknown node" is a success, because the node does not list it.
+// handleForgetReply handles one node's reply to CLUSTER FORGET.
 func (c *Core) handleForgetReply(i *instance, v resp.Value) {
 	f := i.of.shard.of.pendingForget
 	if f == nil || !f.awaits[i] {
 		return
 	}
 	delete(f.awaits, i)
-	if v.Kind == resp.Error && !strings.Contains(v.Str, "Unknown node") {
-		f.failed, f.lastError = append(f.failed, c.replicaName(i.addr)), ": "+problems.Printable(v.Str)
+	if cluster.RefusesForget(v) {
+		f.result.Refused(c.replicaName(i.addr), problems.Printable(v.Str))
 	}
 	c.touch(f)
 }
@@ -255,14 +253,13 @@ func (f *forgetOperation) act(c *Core) {
 	}
 	f.of.eachNode(func(i *instance) {
 		if f.awaits[i] {
-			f.failed = append(f.failed, c.replicaName(i.addr))
+			f.result.TimedOut(c.replicaName(i.addr))
 		}
 	})
 	f.of.pendingForget = nil
 	c.unschedule(f)
-	if len(f.failed) > 0 {
-		slices.Sort(f.failed)
-		c.replyError(f.id, fmt.Sprintf("ERR The node is still listed by %s: %s%s", plural.Count(len(f.failed), "node"), strings.Join(f.failed, " "), f.lastError))
+	if err := f.result.Err(); err != nil {
+		c.replyError(f.id, err.Error())
 		return
 	}
 	f.of.reports.Forget(f.node)

@@ -11,7 +11,7 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/cmdargs"
-	"gosentinel/sentinel/status"
+	"gosentinel/sentinel/internal/replies"
 )
 
 // Errors of SENTINEL CLUSTER, and of commands that name a shard where they need its cluster.
@@ -89,46 +89,30 @@ func (c *Core) monitorCluster(id ReqID, name string, words [][]byte) {
 	}
 }
 
-// respMap builds a RESP map from alternating names and values, which are strings, integers or RESP values.
-func respMap(words ...any) resp.Value {
-	out := make([]resp.Value, len(words))
-	for k, w := range words {
-		switch w := w.(type) {
-		case string:
-			out[k] = resp.Str(w)
-		case int:
-			out[k] = resp.Int(int64(w))
-		case int64:
-			out[k] = resp.Int(w)
-		case resp.Value:
-			out[k] = w
-		}
-	}
-	return resp.Pairs(out...)
-}
-
 // showCluster builds the reply to SENTINEL CLUSTER <name>: totals, shards, nodes, the effect of losing each host, and
 // the moves that would restore the roles.
 //
 // Rule: CL-80, CL-81.
 func (c *Core) showCluster(rc *redisCluster) resp.Value {
-	o, epoch, full := c.clusterOverview(rc), int64(0), "yes"
+	reply := replies.Cluster{Overview: c.clusterOverview(rc), NodeTimeout: c.outlook(rc).Timeout(), Quorum: rc.template.options.Quorum}
+	reply.Sentinels, reply.UsableSentinels, reply.NeededSentinels = c.clusterVoters(rc)
+	for _, m := range rc.shards {
+		shard := replies.Shard{Name: m.name, Master: c.replicaName(m.announcedAddr()), Owner: m.shard.owner, Node: rc.nodeAt(m.announcedAddr()), Replicas: len(m.replicas)}
+		if m.sdown {
+			shard.Decision = new(c.shardDecision(m))
+		}
+		reply.Shards = append(reply.Shards, shard)
+	}
 	rc.eachNode(func(i *instance) {
 		member := rc.members.At(i.addr)
-		if c.nodeLiveness(i) == cluster.Up {
-			epoch = max(epoch, int64(member.State.CurrentEpoch))
-		}
-		if member.MayServePartially {
-			full = "no"
-		}
+		reply.Nodes = append(reply.Nodes, replies.ClusterNode{
+			Address: c.replicaName(i.addr), Host: c.hostOf(i), Shard: i.of.name, Role: i.role, Sight: c.nodeLiveness(i), Node: rc.nodeAt(i.addr),
+			Offset: i.masterOffset(), CurrentEpoch: member.State.CurrentEpoch, MayServePartially: member.MayServePartially,
+			IsLinkDown: i.kind == kindReplica && i.info.Role == replication.Replica && !i.info.LinkUp,
+		})
 	})
-	voters, usable, need := c.clusterVoters(rc)
-	return respMap(
-		"name", o.Name, "state", o.State, "failover", o.Failover, "size", len(o.Shards), "masters-up", o.Up, "masters-needed", o.Needed,
-		"slots-covered", o.Covered, "slots-open", o.Open, "current-epoch", epoch, "node-timeout-ms", ms(c.outlook(rc).Timeout()), "full-coverage", full,
-		"quorum", rc.template.options.Quorum, "sentinels", voters, "sentinels-usable", usable, "sentinels-needed", need,
-		"shards", c.showShards(rc), "nodes", c.showNodes(rc), "hosts", showHosts(o.Hosts), "moves", c.showMoves(rc),
-	)
+	reply.Moves = c.placementMoves(rc)
+	return reply.Reply()
 }
 
 // refusingMasters are the reachable masters that reply to queries with CLUSTERDOWN or LOADING, as of their last poll.
@@ -155,55 +139,12 @@ func (c *Core) clusterVoters(rc *redisCluster) (voters, usable, need int) {
 	return voters, usable, need
 }
 
-func (c *Core) showShards(rc *redisCluster) resp.Value {
-	var rows []resp.Value
-	for _, m := range rc.shards {
-		epoch, slots := int64(0), 0
-		if n := rc.nodeAt(m.announcedAddr()); n != nil {
-			epoch, slots = int64(n.Epoch), n.SlotCount()
-		}
-		decision := "none"
-		if m.sdown {
-			decision = c.shardDecision(m).Because
-		}
-		rows = append(rows, respMap("name", m.name, "master", c.replicaName(m.announcedAddr()), "id", m.shard.owner,
-			"slots", slots, "epoch", epoch, "replicas", len(m.replicas), "decision", decision))
-	}
-	return resp.List(rows...)
-}
-
-func (c *Core) showNodes(rc *redisCluster) resp.Value {
-	var rows []resp.Value
-	rc.eachNode(func(i *instance) {
-		id, role, seen := "", i.role.String(), "unknown"
-		if n := rc.nodeAt(i.addr); n != nil {
-			id, seen = n.ID, n.Liveness()
-		}
-		link := "up"
-		if i.kind == kindReplica && i.info.Role == replication.Replica && !i.info.LinkUp {
-			link = "down"
-		}
-		rows = append(rows, respMap("id", id, "address", c.replicaName(i.addr), "host", c.hostOf(i), "role", role, "shard", i.of.name,
-			"state", [...]string{"up", "silent", "dead"}[c.nodeLiveness(i)], "link", link, "offset", i.masterOffset(), "seen-as", seen))
-	})
-	return resp.List(rows...)
-}
-
 // hostOf returns a node's failure domain: its zone if it has one, otherwise its host.
 func (c *Core) hostOf(i *instance) string {
 	if z := c.zone(i); z != "" {
 		return z
 	}
 	return i.addr.Shown(c.announceHostnames)
-}
-
-func showHosts(hosts []status.ClusterHost) resp.Value {
-	var rows []resp.Value
-	for _, h := range hosts {
-		rows = append(rows, respMap("host", h.Host, "masters", h.Masters, "replicas", h.Replicas, "sentinels", h.Sentinels, "if-lost", h.IfLost, "means", h.Means,
-			"cause", h.Cause, "fix", h.Fix))
-	}
-	return resp.List(rows...)
 }
 
 // placementMoves returns the switchovers that would put masters on their preferred nodes and spread them evenly over the hosts.
@@ -232,12 +173,4 @@ func (c *Core) placementMoves(rc *redisCluster) []cluster.Move {
 		shards = append(shards, seats)
 	}
 	return cluster.Spread(shards)
-}
-
-func (c *Core) showMoves(rc *redisCluster) resp.Value {
-	var rows []resp.Value
-	for _, m := range c.placementMoves(rc) {
-		rows = append(rows, respMap("shard", rc.shards[m.Shard].name, "from", m.From, "to", m.To))
-	}
-	return resp.List(rows...)
 }

@@ -69,8 +69,8 @@ func (c *Core) groupRegistration(m *master) replies.Registration {
 			reply.Peers = append(reply.Peers, c.replicaName(p.addr))
 		}
 	}
-	if m.final.runID == m.runID { // the final offset of an earlier process means nothing for this one
-		reply.FinalOffset = m.final.offset
+	if m.final.RunID == m.runID { // the final offset of an earlier process means nothing for this one
+		reply.FinalOffset = m.final.Offset
 	}
 	reply.NewestRevision, _ = c.newestRevision(m)
 	if memory := m.announcedInstance().resources(); memory != nil {
@@ -118,7 +118,7 @@ func (c *Core) reliance(m *master, addr replication.Addr, runID string) membersh
 	group := membership.Group{
 		IsMaster: self == m.announcedInstance(), IsMember: record.HasProcess(runID), SyncReplicas: record.Replicas,
 		Serving:         m.reportedOnThisConnection() && !m.sdown && m.role == replication.Master && m.copies.history.Pending == 0,
-		IsShardStopping: m.shard != nil && m.announcedInstance().process.isStopping,
+		IsShardStopping: m.shard != nil && m.announcedInstance().process.IsStopping,
 	}
 	if m.wantsSync() && c.syncStatus(m).State != status.SyncActive {
 		group.Serving = false
@@ -147,7 +147,7 @@ func (c *Core) registerServer(m *master, addr replication.Addr, runID string) (m
 		return membership.Pending, c.admitApplicant(m, addr, runID)
 	}
 	if i.runID == runID {
-		i.process.noteSupervised()
+		i.process.MarkSupervised()
 	}
 	// A supervisor polls quickly while its server starts or stops, which is when INFO changes.
 	if i.connected() && !i.infoPoll.isAwaited && c.now.Mono-i.infoQueriedAt >= registerInfoInterval {

@@ -12,6 +12,7 @@ import (
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/internal/supervised"
 )
 
 // This file turns INFO replies into what a Sentinel remembers about a group's data.
@@ -86,7 +87,7 @@ type process struct {
 	fsyncs     health.Fsyncs
 	cannotSave bool
 
-	supervisorReport
+	supervised.Process
 	rejections health.Rejections // while it is the master
 }
 
@@ -112,7 +113,7 @@ func (c *Core) observeProcess(i *instance) {
 		restarted := p.runID != ""
 		*p = process{
 			runID: in.RunID, version: in.Version, startedAt: now - in.Uptime, seenAt: now, servingSince: now - in.Uptime,
-			unchecked: restarted || i.mayHaveRestarted(), revision: p.revision,
+			unchecked: restarted || i.mayHaveRestarted(), Revision: p.Revision,
 		}
 		if i.kind == kindMaster && restarted {
 			m.copies.restart, m.copies.lossAt = diagnose.Restart{}, 0

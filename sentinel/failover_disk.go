@@ -62,7 +62,7 @@ func (m *master) diskSwitchoverRequest() failoverRequest {
 
 // switchesOnStalledDisk reports whether a stalled disk causes a switchover. Only these groups guarantee a bound on data
 // loss.
-func (m *master) switchesOnStalledDisk() bool { return m.synchronous() || m.process.supervised }
+func (m *master) switchesOnStalledDisk() bool { return m.synchronous() || m.process.IsSupervised }
 
 // wantsDiskSwitchover reports whether the stall justifies a switchover now, and a replica is eligible for it.
 func (c *Core) wantsDiskSwitchover(m *master) bool {

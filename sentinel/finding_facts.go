@@ -86,7 +86,7 @@ func (c *Core) instanceFacts(i *instance) diagnose.Instance {
 func (c *Core) serverFacts(i *instance) diagnose.Server {
 	return diagnose.Server{
 		Instance: c.instanceFacts(i), HasReported: i.infoAt != never, Info: i.infoText, HasStalledDisk: i.process.fsyncs.Stalled(),
-		HasRevision: i.process.revision.IsCurrent(c.now.Mono), Revision: i.process.revision.Own, RelayedRevision: i.process.revision.Relayed,
+		HasRevision: i.process.Revision.IsCurrent(c.now.Mono), Revision: i.process.Revision.Own, RelayedRevision: i.process.Revision.Relayed,
 	}
 }
 
@@ -158,11 +158,11 @@ func (c *Core) settingFacts(m *master) diagnose.Settings {
 // because it has never started, has no instance, so its fault is attributed to the master.
 func (c *Core) conditionFacts(m *master) (all []diagnose.Condition) {
 	for _, x := range c.currentConditions(m) {
-		i := m.instanceAt(x.addr)
+		i := m.instanceAt(x.Addr)
 		if i == nil {
 			i = &m.instance
 		}
-		all = append(all, diagnose.Condition{Code: x.code, Subject: c.subject(i), Address: c.replicaName(x.addr), Text: x.text, Step: x.step})
+		all = append(all, diagnose.Condition{Code: x.Code, Subject: c.subject(i), Address: c.replicaName(x.Addr), Text: x.Text, Step: x.Step})
 	}
 	return all
 }

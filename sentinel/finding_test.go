@@ -100,7 +100,7 @@ func TestDeploymentNeedsEvidence(t *testing.T) {
 	m := c.byName["mm"]
 	c.globalConf.StateFile, c.globalConf.HelloAuth = "state.conf", conf.AuthRequire
 	require.Equal(t, advice.SelfManaged, c.adviceGroup(m).Deployment, "no supervisor has registered")
-	m.process.supervised = true
+	m.process.IsSupervised = true
 	require.Equal(t, advice.Init, c.adviceGroup(m).Deployment)
 	c.globalConf.HelloAuth = conf.AuthOff
 	require.Equal(t, advice.SelfManaged, c.adviceGroup(m).Deployment, "as with the Compose file")

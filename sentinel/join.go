@@ -22,7 +22,7 @@ const notificationHold = 15 * time.Second
 
 // hasSupervisedServer reports whether a supervisor has registered one of m's current processes.
 func (m *master) hasSupervisedServer() bool {
-	return m.process.supervised || slices.ContainsFunc(m.replicas, func(r *replica) bool { return r.process.supervised })
+	return m.process.IsSupervised || slices.ContainsFunc(m.replicas, func(r *replica) bool { return r.process.IsSupervised })
 }
 
 // expectsSupervisors reports whether m's servers run under supervisors. It also recognizes the configuration files of

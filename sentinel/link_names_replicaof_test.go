@@ -49,7 +49,7 @@ func (g *namedGroup) start(t *testing.T) *namedGroup {
 func (g *namedGroup) run() (orders []string) {
 	m := g.c.masters[0]
 	for range 30 {
-		m.replicas[0].process.supervised = g.supervised
+		m.replicas[0].process.IsSupervised = g.supervised
 		sent := g.pass(time.Second)
 		for _, host := range []string{g.master, "db2", g.peerHost} {
 			sent = append(sent, g.put(Resolved{Host: host, IPs: strings.Fields(g.dns[host])})...)

@@ -334,5 +334,5 @@ func (c *Core) showMaintenance(id ReqID, m *master) {
 func (c *Core) restartErasesData(m *master) bool {
 	history := &m.copies.history
 	isVolatile := slices.Contains(history.Volatile, c.replicaName(m.addr))
-	return isVolatile && history.Keys > 0 && len(m.replicas) > 0 && !m.process.supervised
+	return isVolatile && history.Keys > 0 && len(m.replicas) > 0 && !m.process.IsSupervised
 }

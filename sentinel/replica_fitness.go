@@ -2,18 +2,14 @@ package sentinel
 
 import (
 	"slices"
-	"time"
 
 	"gosentinel/internal/rules/health"
 	"gosentinel/internal/rules/membership"
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/internal/supervised"
 )
 
 // This file has the evidence on whether a replica can replace its master without a loss, in every mode.
-
-// filesReportTTL ends a wait whose supervisor no longer reaches this Sentinel. It registers every
-// second, and can wait 10 s for its server in between.
-const filesReportTTL = 15 * time.Second
 
 // currency returns whether r kept up with its master until the master failed.
 //
@@ -58,7 +54,7 @@ func (r *replica) hasOutdatedFiles() bool {
 	if membership.Preparing(&r.info) {
 		return true // this is known before its supervisor has registered
 	}
-	isReported := r.infoAt < r.process.filesOutdatedUntil
+	isReported := r.infoAt < r.process.FilesOutdatedUntil
 	// A synchronous group infers it too, because its servers need no supervisor.
 	return r.info.RewritingAOF && (isReported || r.process.doubt.fullSyncs.HasStaleFile())
 }
@@ -70,7 +66,7 @@ func (c *Core) isReplacingFiles(r *replica) bool {
 
 // mustMoveNow reports whether m's supervisor is stopping it, and has waited long enough for a replica's files.
 func (c *Core) mustMoveNow(m *master) bool {
-	return m.process.isStopping && c.now.Mono >= m.process.stoppingSince+membership.FilesWait(m.final.stopTimeout)
+	return m.process.IsStopping && c.now.Mono >= m.process.StoppingSince+membership.FilesWait(m.final.StopTimeout)
 }
 
 // isFitForMove reports whether the Sentinels may choose r, or recommend it, in place of a working master.
@@ -87,8 +83,8 @@ func (c *Core) cannotWriteFiles(r *replica) bool {
 		return true
 	}
 	// A server that has just restarted on a full disk has not failed a write yet.
-	return slices.ContainsFunc(r.of.conditions, func(condition serverCondition) bool {
-		isAboutDisk := condition.code == diagnose.CodeDiskFull || condition.code == diagnose.CodeRewriteNeeded
-		return isAboutDisk && condition.addr.Same(r.addr) && c.conditionHolds(r.of, condition)
+	return slices.ContainsFunc(r.of.conditions, func(condition supervised.Condition) bool {
+		isAboutDisk := condition.Code == diagnose.CodeDiskFull || condition.Code == diagnose.CodeRewriteNeeded
+		return isAboutDisk && condition.Addr.Same(r.addr) && c.conditionHolds(r.of, condition)
 	})
 }

@@ -7,6 +7,7 @@ import (
 
 	"gosentinel/internal/rules/membership"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/supervised"
 )
 
 // The server may be outside the synchronous group, and the mode may be off.
@@ -22,7 +23,7 @@ func TestExplanationNamesEveryServerThatCannotStart(t *testing.T) {
 	require.True(t, found)
 	require.Contains(t, explanation.Text(), "server 10.0.0.9:6379 cannot load its damaged file")
 
-	w.c.now.Mono += conditionTTL
+	w.c.now.Mono += supervised.ConditionTTL
 	explanation, _ = w.c.Explanation(m.name)
 	require.NotContains(t, explanation.Text(), "damaged file")
 }

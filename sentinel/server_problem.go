@@ -16,7 +16,7 @@ func (i *instance) resources() *status.ServerResources {
 	}
 	r := health.ReadResources(i.infoText)
 	if r != nil {
-		r.LastBackup = i.process.lastBackup
+		r.LastBackup = i.process.LastBackup
 	}
 	return r
 }

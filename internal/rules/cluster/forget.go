@@ -4,6 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
+
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/wire/resp"
 )
 
 // ForgetRequest is an operator's request to remove a node from the tables of all other nodes.
@@ -61,4 +65,33 @@ func slotOpenOnlyWith(open []Migration, id string) (slot int, found bool) {
 		}
 	}
 	return 0, false
+}
+
+// RefusesForget reports whether a node still lists the removed one after this reply to CLUSTER FORGET. "Unknown node" is
+// a success, because the node does not list it.
+func RefusesForget(reply resp.Value) bool {
+	return reply.Kind == resp.Error && !strings.Contains(reply.Str, "Unknown node")
+}
+
+// ForgetResult collects the nodes that have not confirmed a CLUSTER FORGET. The zero value is a success.
+type ForgetResult struct {
+	failed    []string // their addresses
+	lastError string   // the last error reply, with a leading ": "
+}
+
+// Refused records a node's error reply.
+func (r *ForgetResult) Refused(address, reply string) {
+	r.failed, r.lastError = append(r.failed, address), ": "+reply
+}
+
+// TimedOut records a node that has not replied.
+func (r *ForgetResult) TimedOut(address string) { r.failed = append(r.failed, address) }
+
+// Err returns the error reply for the operator, or nil if all nodes have forgotten the removed one.
+func (r *ForgetResult) Err() error {
+	if len(r.failed) == 0 {
+		return nil
+	}
+	addresses := strings.Join(slices.Sorted(slices.Values(r.failed)), " ")
+	return fmt.Errorf("ERR The node is still listed by %s: %s%s", plural.Count(len(r.failed), "node"), addresses, r.lastError)
 }

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/wire/resp"
 )
 
 // Rule: CL-60.
@@ -29,4 +31,16 @@ func TestCheckForget(t *testing.T) {
 		}
 		require.ErrorContains(t, err, tc.want)
 	}
+}
+
+// Rule: CL-60.
+func TestForgetResult(t *testing.T) {
+	require.False(t, RefusesForget(resp.Value{Kind: resp.Error, Str: "ERR Unknown node a"}))
+	require.True(t, RefusesForget(resp.Value{Kind: resp.Error, Str: "NOPERM"}))
+
+	var r ForgetResult
+	require.NoError(t, r.Err())
+	r.Refused("b:1", "NOPERM")
+	r.TimedOut("a:1")
+	require.EqualError(t, r.Err(), "ERR The node is still listed by 2 nodes: a:1 b:1: NOPERM")
 }

@@ -1,2 +1,2 @@
-// Package replies formats the replies to INFO, SENTINEL REGISTER and SENTINEL SYNC from values that the core has gathered.
+// Package replies formats the replies to INFO and to several SENTINEL commands from values that the core has gathered.
 package replies
