@@ -74,12 +74,13 @@ func (c *Core) replicationProblems(m *master) (problems []status.ServerProblem) 
 		return nil
 	}
 	for _, r := range m.replicas {
-		if r.sdown {
-			continue
-		}
-		syncLoop := advice.Sentences(r.resyncs.Problem(r.infoText, m.infoText, ""))
-		if problem, found := diagnose.ReplicationProblem(r.name, syncLoop, r.info.LinkUp && m.lags(r)); found {
-			problems = append(problems, problem)
+		switch {
+		case r.sdown:
+		case r.resyncs.IsLoop(): // repeated full syncs explain any lag
+			text := advice.Sentences(r.resyncs.Problem(r.infoText, m.infoText, ""))
+			problems = append(problems, status.ServerProblem{Address: r.name, Code: status.ProblemSyncLoop, Text: text})
+		case r.info.LinkUp && m.lags(r):
+			problems = append(problems, diagnose.LagProblem(r.name))
 		}
 	}
 	return problems

@@ -64,10 +64,13 @@ func (r *Resyncs) ObserveReplica(runID string) {
 	r.replicaRunID = runID
 }
 
+// IsLoop reports whether the replica keeps taking full syncs.
+func (r *Resyncs) IsLoop() bool { return r.attempts >= loopSyncs }
+
 // Problem returns "" unless the replica keeps taking full syncs. cause completes a sentence about it, and
 // lists the evidence that the two servers' INFO has. howToChange follows a step that changes a setting.
 func (r *Resyncs) Problem(replicaInfo, masterInfo, howToChange string) (cause, step string) {
-	if r.attempts < loopSyncs {
+	if !r.IsLoop() {
 		return "", ""
 	}
 	causes := []string{fmt.Sprintf("has begun at least %d full syncs without staying in sync", r.attempts)}

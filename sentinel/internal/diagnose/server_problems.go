@@ -5,16 +5,9 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// ReplicationProblem returns the problem of a running replica, if it has one. syncLoop describes repeated
-// full syncs, or is "". They take precedence, because they explain any lag.
-func ReplicationProblem(address, syncLoop string, isLagging bool) (p status.ServerProblem, found bool) {
-	switch {
-	case syncLoop != "":
-		return status.ServerProblem{Address: address, Code: status.ProblemSyncLoop, Text: syncLoop}, true
-	case isLagging:
-		return status.ServerProblem{Address: address, Code: status.ProblemLagging, Text: "is more than " + status.Lasting(health.MaxLag) + " behind the master"}, true
-	}
-	return p, false
+// LagProblem returns the problem of a replica that has fallen behind although its link is up.
+func LagProblem(address string) status.ServerProblem {
+	return status.ServerProblem{Address: address, Code: status.ProblemLagging, Text: "is more than " + status.Lasting(health.MaxLag) + " behind the master"}
 }
 
 // StartFailureText explains that a supervisor cannot start the server at address.
