@@ -254,7 +254,7 @@ var defects = []defect{
 	{name: "the source of a migration is adopted", transcript: "seed-migration.txt", shows: `\+switch-master m1 \S+ 6379 10\.0\.7\.7`, edits: []edit{
 		{"internal/rules/bestcopy/seed.go", "case t.Seed == nil, source == nil:", "case true:"},
 	}},
-	{name: "time asleep is not counted", rule: "I-16", first: 801045, edits: []edit{
+	{name: "time asleep is not counted", rule: "I-16", first: 801333, edits: []edit{
 		{"sentinel/core.go", "\t\tc.handleSuspension(in.For)\n", ""},
 		{"sentinel/core.go", "case Slept:", "case Slept: _ = in"},
 		{"sentinel/detect_sleep.go", "\t\tc.ageObservations(jump.Abs())\n", ""},
