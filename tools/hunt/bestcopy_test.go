@@ -4,7 +4,7 @@ import "gosentinel/internal/testkit/sim"
 
 // bestCopyDefects each remove one rule of docs/spec/best-copy.md.
 var bestCopyDefects = []defect{
-	{name: "best copy: the leader ignores its peers' replicas", transcript: "best-copy-undiscovered.txt", shows: `BROKEN .* I-60: .*`, edits: []edit{
+	{name: "best copy: the leader ignores its peers' replicas", transcript: "best-copy-undiscovered.txt", shows: `s2 \S+ \+elected-leader`, edits: []edit{
 		{"sentinel/peer_servers.go", "if !comparesCopies ||", "if true || !comparesCopies ||"},
 	}},
 	{name: "best copy: an unseen replication ID is foreign", test: "TestFirstReplicaUnderUnseenID", edits: []edit{
