@@ -1,6 +1,7 @@
 package refusal
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -66,5 +67,37 @@ func TestSuggestedAckQuotesTheMaster(t *testing.T) {
 		"my cache": "`SENTINEL ACK 'my cache'`",
 	} {
 		assert.Contains(t, FailoverLimit{master, 2, time.Hour}.String(), want)
+	}
+}
+
+// Rule: E-18, E-49, O-32.
+func TestReasonsToWaitPutEachValueInItsPlace(t *testing.T) {
+	for _, tc := range []struct {
+		reason  Reason
+		pattern string
+	}{
+		{NoPeerList{Peer: "s:2"}, `^s:2 is not connected`},
+		{UndiscoveredPeer{Peer: "s:2", Reported: "s:3"}, `^s:2 knows s:3,`},
+		{Retrying{Left: 500 * time.Millisecond}, `up to 500 ms more`},
+		{SeedIsReplica{Source: "b:1"}, `replica of b:1$`},
+		{NeverReplied{Master: "a:1"}, `^master a:1 `},
+	} {
+		assert.Regexp(t, tc.pattern, tc.reason.String())
+	}
+}
+
+// Rule: K-2.5.
+func TestForceIsSuggestedOnlyWhereItHelps(t *testing.T) {
+	for _, tc := range []struct {
+		reason        Reason
+		suggestsForce bool
+	}{
+		{RejectedTarget{ForceAccepts: true}, true},
+		{RejectedTarget{}, false},
+		{ReplacedAlready{}, false},
+		{NoQuorum{ForLeases: true}, true},
+		{NoQuorum{}, false},
+	} {
+		assert.Equal(t, tc.suggestsForce, strings.Contains(tc.reason.String(), "FORCE"), "%#v", tc.reason)
 	}
 }
