@@ -14,7 +14,7 @@ import (
 func (c *Core) writeReturned(in Persisted) {
 	d := &c.disk
 	wasStalled := d.Stalled
-	mustBeRetried := in.Reason != "" && in.Seq > 0 && c.StrictDurability()
+	mustBeRetried := in.failed() && in.Seq > 0 && c.StrictDurability()
 	d.Finish(uint64(in.Seq), mustBeRetried)
 	// The daemon immediately writes what has changed in the meantime.
 	if !d.Failing && uint64(c.seq) > d.Returned {

@@ -15,6 +15,9 @@ func (c *Core) StrictDurability() bool {
 	return c.globalConf.StrictDurability || slices.ContainsFunc(c.masters, (*master).wantsSync)
 }
 
+// failed reports whether the write has failed. The daemon gives a reason only for a failure.
+func (p Persisted) failed() bool { return p.Reason != "" }
+
 // handlePersisted handles the result of a write, and releases what waited for it. It does so even if the write failed, so
 // that a read-only file does not prevent failovers, unless strict durability is on. The daemon retries a failed write.
 //
@@ -23,17 +26,17 @@ func (c *Core) handlePersisted(in Persisted) {
 	invariant.That(in.Seq <= c.seq, "E-40", "change %d is reported as written, but the latest change is %d", in.Seq, c.seq)
 	c.saveError = in.Reason
 	required := c.disk.Unsaved || in.Seq == 0 || c.requiredSeq > c.durableSeq
-	c.disk.Unsaved = required && in.Reason != ""
+	c.disk.Unsaved = required && in.failed()
 	c.writeReturned(in)
-	c.slowDisk = in.Reason != "" || in.Took > slowWrite
+	c.slowDisk = in.failed() || in.Took > slowWrite
 	// Seq 0 is the test write at startup. If it fails, the previous process may have cast votes that it could not
 	// save either, so this one abstains until it has learned the epochs in use (E-45).
-	failedAtStartup := in.Reason != "" && in.Seq == 0
+	failedAtStartup := in.failed() && in.Seq == 0
 	if failedAtStartup && c.votingSuspended.Until == never {
 		invariant.That(len(c.waiting) == 0, "E-45", "voted before learning that the configuration file cannot be written")
 		c.votingSuspended.Until = c.now.Mono + disk.SuspensionSpan
 	}
-	if in.Reason != "" && c.StrictDurability() {
+	if in.failed() && c.StrictDurability() {
 		return
 	}
 	c.durableSeq = max(c.durableSeq, in.Seq)

@@ -37,20 +37,33 @@ const (
 // HasProvenStable reports whether a preferred master has stayed for so long that its next failure counts as a first one.
 func HasProvenStable(after, masterFor time.Duration) bool { return masterFor >= provenWaits*after }
 
-// Obstacle completes the sentence "no failback, because".
-type Obstacle string
+// Obstacle is what prevents a failback.
+type Obstacle uint8
 
 // The obstacles, in the order in which they are reported.
 const (
-	None            Obstacle = ""
-	Planned         Obstacle = "the master was moved on purpose; a restart of that server, or the next failover, allows it again"
-	InMaintenance   Obstacle = "maintenance mode is on"
-	MasterUnsettled Obstacle = "the master is down or being replaced"
-	Limited         Obstacle = "failover-limit or min-good-replicas holds automatic failovers"
-	NoMajority      Obstacle = "too few Sentinels can vote"
-	NewerServer     Obstacle = "it runs a newer version than another server, which could not replicate from it; upgrade or forget that one"
-	PeerDisagrees   Obstacle = "a Sentinel has not reported the same target; check that all Sentinels reach it, run this version, and have the same failback-after, candidate and prefer-zone"
+	None Obstacle = iota
+	Planned
+	InMaintenance
+	MasterUnsettled
+	Limited
+	NoMajority
+	NewerServer
+	PeerDisagrees
 )
+
+var obstacleTexts = [...]string{
+	Planned:         "the master was moved on purpose; a restart of that server, or the next failover, allows it again",
+	InMaintenance:   "maintenance mode is on",
+	MasterUnsettled: "the master is down or being replaced",
+	Limited:         "failover-limit or min-good-replicas holds automatic failovers",
+	NoMajority:      "too few Sentinels can vote",
+	NewerServer:     "it runs a newer version than another server, which could not replicate from it; upgrade or forget that one",
+	PeerDisagrees:   "a Sentinel has not reported the same target; check that all Sentinels reach it, run this version, and have the same failback-after, candidate and prefer-zone",
+}
+
+// String completes the sentence "no failback, because".
+func (o Obstacle) String() string { return obstacleTexts[o] }
 
 // State describes a group with a replica that is in sync and ranks above its master.
 type State struct {
