@@ -38,7 +38,7 @@ func (c *Core) sendClusterFailover(m *master, r *replica) bool {
 	cmd := []string{m.commandName("CLUSTER"), "FAILOVER"}
 	switch {
 	// A switchover is the command without an option, for which d.Act stays Wait.
-	case f.kind.isManual() && (!m.sdown || f.manualOptions.lossless):
+	case f.kind.IsManual() && (!m.sdown || f.manualOptions.lossless):
 		// The migration may have begun since the poll by which the request was accepted.
 		why := c.blockingMigration(m)
 		if why != nil {
@@ -48,7 +48,7 @@ func (c *Core) sendClusterFailover(m *master, r *replica) bool {
 		d.Because = "manual switchover"
 		f.isShardSwitchover = true
 	// The operator has decided, so no hold applies. FORCE needs the votes of a majority of the masters.
-	case f.kind.isManual():
+	case f.kind.IsManual():
 		d.Act = cluster.TakeOver
 		if c.outlook(m.shard.of).Majority() {
 			d.Act = cluster.Force

@@ -194,9 +194,9 @@ func (t printer) appendFlags(out []byte, i *instance) []byte {
 		add(r.reconf == reconfInProgress, "reconf_inprog")
 		add(r.reconf == reconfDone, "reconf_done")
 	}
-	forced := isMaster && m.failover.state != stateNone && m.failover.kind.isManual()
+	forced := isMaster && m.failover.state != stateNone && m.failover.kind.IsManual()
 	add(forced, "force_failover")
-	add(forced && m.failover.kind.coordinates(), "coordinated_failover")
+	add(forced && m.failover.kind.Coordinates(), "coordinated_failover")
 	add(i.killSent, "script_kill_sent")
 	add(isMaster && m.rebooted, "master_reboot")
 	return out

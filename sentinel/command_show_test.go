@@ -9,6 +9,7 @@ import (
 
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/attempt"
 )
 
 // The fields of a master, as redis-sentinel 7.0.15 lists them.
@@ -49,7 +50,7 @@ func TestMasterFieldsWhenDownAndFailingOver(t *testing.T) {
 	m := r.c.byName["mm"]
 	m.sdown, m.sdownSince = true, r.now.Mono-3*time.Second
 	m.odown, m.odownSince = true, r.now.Mono-2*time.Second
-	m.failover.state, m.failover.kind = stateSelectSlave, kindManual
+	m.failover.state, m.failover.kind = stateSelectSlave, attempt.Manual
 	m.rebooted = true
 	keys, v := pairs(t, r.c.rowOf(m))
 	require.Equal(t, strings.Fields("name ip port runid flags link-pending-commands link-refcount failover-state last-ping-sent last-ok-ping-reply last-ping-reply s-down-time o-down-time down-after-milliseconds"), keys[:14])

@@ -56,7 +56,7 @@ func (c *Core) detach(i *instance, level event.Level, purpose string) {
 // mayBePromoting reports whether this Sentinel, or a leader that has its vote, may be promoting a server.
 func (c *Core) mayBePromoting(m *master) bool {
 	f := &m.failover
-	return f.state > stateSelectSlave || f.promotionWasSent || f.kind.isManual() || m.reinstated || c.awaitsLeader(m)
+	return f.state > stateSelectSlave || f.promotionWasSent || f.kind.IsManual() || m.reinstated || c.awaitsLeader(m)
 }
 
 // awaitsLeader reports whether another Sentinel has this one's vote and is still acting on it.

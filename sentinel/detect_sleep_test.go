@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/quorum"
+	"gosentinel/sentinel/internal/attempt"
 )
 
 // leading is a Sentinel that is about to promote: its master is down for both, and
@@ -18,7 +19,7 @@ func leading(t *testing.T) (*rig, *master, *peer) {
 	p := m.peers[0]
 	m.sdown, m.sdownSince, m.odown, m.odownSince = true, r.now.Mono, true, r.now.Mono
 	m.link.sdownUsers = 1
-	c.startAttempt(m, kindAutomatic)
+	c.startAttempt(m, attempt.Automatic)
 	c.durableSeq = c.seq
 	p.opinionDown, p.repliedInOutage, p.opinionAt = true, true, r.now.Mono
 	p.voteReply.kind, p.voteReply.sentAt = quorum.VoteGranted, r.now.Mono

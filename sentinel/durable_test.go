@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
+	"gosentinel/sentinel/internal/attempt"
 )
 
 // loaded is a state with every field that the file may hold.
@@ -111,7 +112,7 @@ func TestLoad(t *testing.T) {
 		st := loaded()
 		st.CurrentEpoch, st.Masters[0].LeaderEpoch = 3, 20
 		r := newRig(t, st)
-		r.c.startAttempt(r.c.byName["mm"], kindAutomatic)
+		r.c.startAttempt(r.c.byName["mm"], attempt.Automatic)
 		require.EqualValues(t, 21, r.c.byName["mm"].ballot.Epoch)
 	})
 	t.Run("no leader-epoch line", func(t *testing.T) {

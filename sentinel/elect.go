@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/base/invariant"
 	"gosentinel/quorum"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/attempt"
 )
 
 // election is what a Sentinel remembers between its attempts to lead a
@@ -108,18 +109,18 @@ func (c *Core) stepElection(m *master) {
 	e := &m.election
 	switch m.failover.state {
 	case stateNone:
-		kind := kindAutomatic
+		kind := attempt.Automatic
 		switch {
 		// In ODOWN, an ordinary failover also ends a dispute, because its epoch is above the disputed one.
 		case m.odown:
 		// The master has moved, or is stuck in a switchover, without an election.
 		case c.adoptSuccessorSince(m) != never, c.switchoverStuckSince(m) != never, m.cutOverSince() != never:
 			if !m.belongsToCluster() {
-				kind = kindAdoption
+				kind = attempt.Adoption
 			}
 		// The master is up, but a new epoch must confirm it or change its synchronous record.
 		case m.disputedSince != never, c.needsConfirmingElection(m), m.sync.changeNeeded:
-			kind = kindDispute
+			kind = attempt.Dispute
 		}
 		c.reportHold(m)
 		e.startAt = c.planElection(m)
@@ -250,10 +251,10 @@ func (c *Core) slot(m *master) time.Duration {
 // startAttempt begins a failover attempt in a new epoch, votes for this Sentinel and requests the peers' votes.
 //
 // Rule: E-15, B-701.
-func (c *Core) startAttempt(m *master, kind failoverKind) {
+func (c *Core) startAttempt(m *master, kind attempt.Kind) {
 	e := &m.election
 	invariant.That(m.failover.state == stateNone, "B-701", "starting a failover of %s while another is in state %s", m.name, m.failover.state)
-	invariant.That(kind.isManual() || !c.tilt && !c.disk.Blocking, "E-10", "starting a failover of %s during TILT or a stalled disk write", m.name)
+	invariant.That(kind.IsManual() || !c.tilt && !c.disk.Blocking, "E-10", "starting a failover of %s during TILT or a stalled disk write", m.name)
 	c.endRepointing(m)
 	// Unfinished work of the previous failover belongs to its epoch, so none of its commands may be sent in the new
 	// one.
@@ -380,11 +381,11 @@ func (c *Core) countVotes(m *master) {
 	outcome := quorum.Count(m.votesNeeded(), c.ownVoteCounts(m), c.voteStates(m), c.voteGrace(m))
 	// A manual failover has no time limit, because the operator wants it even if the master is up.
 	over := c.now.Mono >= c.electionEnd(m)
-	if outcome == quorum.Won && (!over || !f.kind.hasTimeLimit()) {
+	if outcome == quorum.Won && (!over || !f.kind.HasTimeLimit()) {
 		c.becomeLeader(m)
 		return
 	}
-	if f.kind.isManual() {
+	if f.kind.IsManual() {
 		c.decideManualElection(m)
 		return
 	}
@@ -419,7 +420,7 @@ func (c *Core) countDue(m *master) time.Duration {
 			due = min(due, c.earliestFuture(v.withheldSince+quorum.WithheldMax+1))
 		}
 	}
-	if m.failover.kind.isManual() {
+	if m.failover.kind.IsManual() {
 		due = min(due, c.manualDue(m))
 	}
 	return due

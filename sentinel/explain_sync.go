@@ -3,6 +3,7 @@ package sentinel
 import (
 	"time"
 
+	"gosentinel/sentinel/internal/attempt"
 	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/problems"
 	"gosentinel/sentinel/status"
@@ -29,7 +30,7 @@ func (m *master) changesMembers() bool {
 		return false
 	}
 	// A change of members uses the election kind of a dispute, although there is no dispute.
-	keepsMaster := f.kind == kindDispute && m.disputedSince == never && !m.sdown
+	keepsMaster := f.kind == attempt.Dispute && m.disputedSince == never && !m.sdown
 	// Such an election promotes a member if it finds the master demoted.
 	return keepsMaster && f.promoted == nil && !f.promotionWasSent
 }

@@ -216,7 +216,7 @@ func (c *Core) holdIfPlanned(m *master, successor *replica, isPlanned bool) {
 	// A Sentinel that has missed a failover can point the new master back to the former one. That looks
 	// like an operator's handover, except that the former master has never been a replica.
 	if successor != nil && c.wasMasterRecently(successor) && successor.record.SyncedID == "" {
-		isPlanned = m.failover.kind.isManual()
+		isPlanned = m.failover.kind.IsManual()
 	}
 	if m.failover.manualOptions.failback {
 		m.failback.epoch = m.failover.epoch

@@ -9,6 +9,7 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/attempt"
 )
 
 // failoverState is the phase of a failover attempt. An attempt only moves forward, except that it may return to the
@@ -41,7 +42,7 @@ type failover struct {
 	stateSince time.Duration // when state last changed
 	candidacy
 
-	kind          failoverKind
+	kind          attempt.Kind
 	manualOptions failoverRequest // the options of a manual failover
 	forced        bool            // a manual failover that continues without enough votes (E-63)
 	extraEpochs   int             // how many additional epochs a manual failover has used (E-62)
@@ -133,11 +134,11 @@ func (c *Core) stepSelection(m *master) {
 		if !c.awaitCatchUp(m) {
 			c.selectSynchronously(m)
 		}
-	case !f.kind.promotes():
+	case !f.kind.Promotes():
 		c.resolveDispute(m)
-	case m.cutOverTarget() != nil && !f.promotionWasSent && !f.kind.isManual():
+	case m.cutOverTarget() != nil && !f.promotionWasSent && !f.kind.IsManual():
 		c.followCutOver(m, m.cutOverTarget())
-	case c.onlyFollows(m) || f.kind.adopts():
+	case c.onlyFollows(m) || f.kind.Adopts():
 		c.selectSuccessor(m)
 	case c.awaitCatchUp(m):
 	default:
@@ -152,7 +153,7 @@ func (c *Core) failoverDue(m *master) time.Duration {
 	case stateSelectSlave:
 		return min(c.selectDue(m), c.catchUpDue(m), c.earliestFuture(f.sync.nextPoll))
 	case stateWaitPromotion:
-		if f.kind.coordinates() {
+		if f.kind.Coordinates() {
 			return c.switchoverDue(m)
 		}
 		return c.promotionDue(m)
@@ -190,7 +191,7 @@ func (c *Core) becomeLeader(m *master) {
 	c.event(event.FailoverStateSelectSlave, &m.instance, "")
 	// INFO received since SDOWN is fresh enough to compare offsets (E-50). If the servers' roles decide the
 	// outcome, INFO must be newer than the election, because another leader may have changed them (E-54, E-80 to E-82).
-	rolesDecide := !f.kind.promotes() || f.kind.adopts() || m.role == replication.Replica || m.synchronous()
+	rolesDecide := !f.kind.Promotes() || f.kind.Adopts() || m.role == replication.Replica || m.synchronous()
 	for _, r := range m.replicas {
 		if rolesDecide || r.isClusterNode() || c.mayHaveBeenPromoted(m) {
 			r.infoPoll.request()
@@ -306,7 +307,7 @@ const maxRecoveryAborts = 3
 // Rule: E-34.
 func (m *master) abortsOnRecovery() bool {
 	f := &m.failover
-	if !f.kind.endsOnRecovery() {
+	if !f.kind.EndsOnRecovery() {
 		return false
 	}
 	// A synchronous failover loses no write, so one that has sent a promotion is completed. In the other
@@ -373,10 +374,10 @@ func (c *Core) sendPromotion(m *master) {
 		c.abandonPromotion(m, "the connection to it was lost")
 		return
 	}
-	if f.kind.coordinates() && r.role == replication.Master {
-		f.kind = kindManual // the switchover has already happened, and only needs to be announced
+	if f.kind.Coordinates() && r.role == replication.Master {
+		f.kind = attempt.Manual // the switchover has already happened, and only needs to be announced
 	}
-	if f.kind.coordinates() && (m.sdown || !m.connected()) {
+	if f.kind.Coordinates() && (m.sdown || !m.connected()) {
 		c.abortSwitchover(m, "the master is unreachable", false)
 		return
 	}
@@ -390,7 +391,7 @@ func (c *Core) sendPromotion(m *master) {
 			return
 		}
 	case r.isClusterNode():
-	case f.kind.coordinates():
+	case f.kind.Coordinates():
 		c.beginSwitchover(m)
 	default:
 		c.sendOrder(&r.instance, replication.Addr{})
@@ -425,7 +426,7 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 	if r.role != replication.Master {
 		switch {
 		case f.refusalText == "" || askedAt < f.refusedAt:
-		case f.kind.coordinates():
+		case f.kind.Coordinates():
 			c.abortSwitchover(m, "the replica replied "+f.refusalText, false)
 		default:
 			c.abandonPromotion(m, "it replied "+f.refusalText)
@@ -442,18 +443,18 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 		c.endAttempt(m)
 		return
 	}
-	if !f.kind.coordinates() && !c.mayConfirm(m, r) {
+	if !f.kind.Coordinates() && !c.mayConfirm(m, r) {
 		return
 	}
 	if m.synchronous() && !c.verifyPromotion(m, &r.instance) {
 		c.abandonPromotion(m, "its data changed after it was selected")
 		return
 	}
-	if f.kind.coordinates() && c.checkLeadership(m) == leadershipHeld {
+	if f.kind.Coordinates() && c.checkLeadership(m) == leadershipHeld {
 		c.persistSwitchover(m)
 		return
 	}
-	if f.kind.coordinates() || f.switchoverProgress.isRewritingConfig {
+	if f.kind.Coordinates() || f.switchoverProgress.isRewritingConfig {
 		c.logLine(event.LevelNotice, fmt.Sprintf("Coordinated failover of '%s': switchover completed in %d ms", m.name, ms(c.now.Mono-f.switchoverProgress.since)))
 		m.assumeHandoverEnded() // its demotion needs no FAILOVER ABORT (G-35)
 	}
@@ -468,7 +469,7 @@ func (c *Core) announcePromotion(m *master, r *replica) {
 	f := &m.failover
 	c.scheduleEpochBumps(m, r)
 	m.copies.history.Observe(&r.info, bestcopy.Promotion)
-	c.holdIfPlanned(m, r, f.kind.isPlanned())
+	c.holdIfPlanned(m, r, f.kind.IsPlanned())
 	c.setConfigEpoch(m, f.epoch)
 	c.enterFailoverState(m, stateReconfSlaves)
 	if m.synchronous() {
@@ -501,7 +502,7 @@ func (c *Core) demoteOldMaster(m *master) {
 	}
 	// The demotion takes over the pause, which ends after the writers are disconnected. When
 	// adopting, the pause may be that of a leader that died (G-24).
-	unpause := f.switchoverProgress.isPaused || f.kind.adopts()
+	unpause := f.switchoverProgress.isPaused || f.kind.Adopts()
 	f.switchoverProgress.isPaused = false
 	c.releaseSwitchover(m)
 	// Without a connection, repointIfStray demotes it when it returns (E-57). A cluster node demotes itself. In

@@ -9,6 +9,7 @@ import (
 
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/attempt"
 )
 
 // Rule: G-38.
@@ -33,7 +34,7 @@ func TestEarlyDisconnectionsAndTheirTime(t *testing.T) {
 			m := w.c.masters[0]
 			m.link.cmd.state, m.link.cmd.id, m.replicas[0].info.ReplID = connUp, 1, "a"
 			m.info.Clients = int64(tc.clients)
-			m.failover = failover{state: stateWaitPromotion, kind: kindCoordinated, promoted: m.replicas[0]}
+			m.failover = failover{state: stateWaitPromotion, kind: attempt.Coordinated, promoted: m.replicas[0]}
 			h := &m.failover.switchoverProgress
 			h.isPaused, h.target, h.blocked.atPause = true, replication.PositionOf(&m.replicas[0].info), int64(tc.blocked)
 			usualLimit := m.failover.catchUpLimit()

@@ -17,7 +17,7 @@ import (
 // needsReplyFrom reports whether r must reply before this attempt may promote it.
 func (f *failover) needsReplyFrom(r *replica) bool {
 	// A cluster node is promoted only if its cluster has lost the master too, and that command is withdrawn (CL-35).
-	if !f.kind.endsOnRecovery() || r.isClusterNode() {
+	if !f.kind.EndsOnRecovery() || r.isClusterNode() {
 		return false
 	}
 	// An error is a reply too. The promotion then shows whether the replica is usable (E-53).

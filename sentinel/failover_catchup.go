@@ -37,7 +37,7 @@ type catchUp struct {
 // needsCatchUp reports whether the attempt is a plain manual failover of a master with proxies. A cluster does its own
 // catch-up, and a master that has become a replica accepts no writes.
 func (c *Core) needsCatchUp(m *master) bool {
-	if !m.failover.kind.waitsForCatchUp() || !m.usesLeases() {
+	if !m.failover.kind.WaitsForCatchUp() || !m.usesLeases() {
 		return false
 	}
 	return !m.belongsToCluster() && m.role == replication.Master

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/attempt"
 )
 
 // When the master is lost during the wait, a replica that has its last writes is
@@ -30,7 +31,7 @@ func TestCatchUpWithoutTheMaster(t *testing.T) {
 			w := alone(t, 2)
 			m, now := w.c.masters[0], w.now.Mono
 			m.sdown, m.link.refusedAt, m.proxiedUntil = false, never, now+time.Minute
-			m.failover = failover{state: stateSelectSlave, kind: kindManual, stateSince: now}
+			m.failover = failover{state: stateSelectSlave, kind: attempt.Manual, stateSince: now}
 			m.failover.catchUp = catchUp{target: replication.Position{ReplID: "a", Offset: 100}, runID: m.runID}
 			for k, r := range m.replicas {
 				r.info.ReplID, r.info.Offset, r.info.Priority, r.info.LinkUp = "a", int64(50+50*k), 1+k, false

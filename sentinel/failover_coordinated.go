@@ -9,6 +9,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/attempt"
 )
 
 // In a coordinated failover, the master performs the switchover. It pauses its writers until the target replica has all
@@ -58,7 +59,7 @@ const (
 
 // awaitsSwitchover reports whether this Sentinel has begun a switchover whose result is not known yet.
 func (f *failover) awaitsSwitchover() bool {
-	return f.kind.coordinates() && f.state == stateWaitPromotion
+	return f.kind.Coordinates() && f.state == stateWaitPromotion
 }
 
 // beginSwitchover begins the switchover: it pauses the writers of m, opens the connection for acknowledgement requests,
@@ -196,7 +197,7 @@ func (c *Core) persistSwitchover(m *master) {
 	if f.switchoverProgress.step != stepPromoting { // that step includes the rewrite
 		c.sendOrder(&r.instance, replication.Addr{})
 	}
-	f.kind, f.switchoverProgress.isRewritingConfig = kindManual, true
+	f.kind, f.switchoverProgress.isRewritingConfig = attempt.Manual, true
 	f.promotionWasSent, f.sentAt = true, c.now.Mono
 	f.manualOptions.coordinated = false
 	r.promotionSent = sentPromotion{at: c.now.Mono, on: r.link.cmd.id, runID: r.runID}
@@ -238,7 +239,7 @@ func (c *Core) stepSwitchover(m *master) {
 	// The group has no master now, so the next best replica is promoted as in a plain manual failover.
 	case gone && f.switchoverProgress.step == stepFailover && hasMasterSwitched:
 		c.releaseSwitchover(m)
-		f.kind, f.manualOptions, f.promotionWasSent = kindManual, failoverRequest{}, true
+		f.kind, f.manualOptions, f.promotionWasSent = attempt.Manual, failoverRequest{}, true
 		c.abandonPromotion(m, "it became unreachable after the master had switched over to it")
 	case gone:
 		c.abortSwitchover(m, "the replica is unreachable", true)

@@ -256,14 +256,14 @@ func (c *Core) selectSuccessor(m *master) {
 	f := &m.failover
 	d := c.decision(m)
 	// Without an outage, the handover is the only reason for the election, so the master must confirm it too.
-	isMasterConfirmed := !f.kind.adopts() || m.infoAt > f.electedAt || m.sdown
+	isMasterConfirmed := !f.kind.Adopts() || m.infoAt > f.electedAt || m.sdown
 	if r := d.replica(); d.Basis == bestcopy.Handover && r.infoAt > f.electedAt && isMasterConfirmed {
 		if c.confirmLeadOrAbort(m) {
 			c.selectForPromotion(m, r)
 		}
 		return
 	}
-	if f.kind.adopts() && c.endStuckSwitchover(m) || c.now.Mono < c.selectEnd(m) {
+	if f.kind.Adopts() && c.endStuckSwitchover(m) || c.now.Mono < c.selectEnd(m) {
 		return
 	}
 	c.event(event.FailoverAbortNoGoodSlave, &m.instance, "")

@@ -9,6 +9,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/attempt"
 	"gosentinel/sentinel/internal/lease"
 	"gosentinel/sentinel/internal/refusal"
 )
@@ -36,9 +37,9 @@ func (c *Core) startManualFailover(m *master, id ReqID, want failoverRequest) {
 // startRequested starts the election for a failover request. It also requests INFO, because the selection needs replies
 // that are newer than the start.
 func (c *Core) startRequested(m *master, want failoverRequest) {
-	kind := kindManual
+	kind := attempt.Manual
 	if want.coordinated {
-		kind = kindCoordinated
+		kind = attempt.Coordinated
 		m.infoPoll.request()
 		c.touch(&m.instance)
 	}
@@ -70,7 +71,7 @@ func (c *Core) decideManualElection(m *master) {
 	case !awaitsReply || c.now.Mono >= c.manualVoteDeadline(m):
 		m.election.noteLost()
 		switch {
-		case f.kind.coordinates():
+		case f.kind.Coordinates():
 			c.abortUnelected(m, "", "Coordinated failover of '"+m.name+"' aborted: not enough votes")
 		case m.shard != nil: // cluster nodes do not obey a single Sentinel (CL-40)
 			c.abortUnelected(m, event.LogShardFailoverAborted, "Failover of '"+m.name+"' aborted: not enough votes")
@@ -85,7 +86,7 @@ func (c *Core) decideManualElection(m *master) {
 // awaitsManualSwitch reports whether an operator's request to replace m is accepted and not yet fulfilled.
 func (m *master) awaitsManualSwitch() bool {
 	f := &m.failover
-	return f.kind.isManual() && f.state < stateReconfSlaves
+	return f.kind.IsManual() && f.state < stateReconfSlaves
 }
 
 // continueManual handles a manual failover after a peer's election has kept the master, as a change
@@ -145,7 +146,7 @@ func (c *Core) summarizeVoteReplies(m *master) (isWithheld, isEpochTaken, awaits
 // Rule: E-62, SY-7.
 func (p *peer) refusedOutdatedRecord() bool {
 	m, reply := p.of, &p.voteReply
-	refused := m.failover.kind.isManual() && reply.kind == quorum.VoteRefused
+	refused := m.failover.kind.IsManual() && reply.kind == quorum.VoteRefused
 	return refused && m.synchronous() && reply.sentAt < m.sync.recordAt
 }
 
@@ -168,7 +169,7 @@ func (c *Core) nextManualEpoch(m *master) {
 // Rule: E-63, B-741.
 func (c *Core) forceLeadership(m *master) {
 	f := &m.failover
-	invariant.That(f.kind.mayBeForced(), "E-63", "a %s failover of %s must not be forced", f.kind, m.name)
+	invariant.That(f.kind.MayBeForced(), "E-63", "a %s failover of %s must not be forced", f.kind, m.name)
 	f.forced = true
 	c.logCoded(event.LevelWarning, event.Event{Code: event.LogFailoverForced, Master: m.name, Epoch: uint64(f.epoch)},
 		fmt.Sprintf("Failover of '%s' is forced in epoch %d with %d of %s", m.name, f.epoch, m.votesGranted(), plural.Count(m.votesNeeded(), "vote")))
@@ -188,7 +189,7 @@ func (c *Core) manualVoteDeadline(m *master) time.Duration {
 		wait += lease.MaxDuration // unreachable peers may have granted leases, which must expire first
 	}
 	f := &m.failover
-	isNeverForced := f.kind.coordinates() || m.shard != nil
+	isNeverForced := f.kind.Coordinates() || m.shard != nil
 	if isNeverForced {
 		wait = max(wait, maxRivalWait) // it cannot be forced, so a slow voter would abort it
 	}

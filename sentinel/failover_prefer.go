@@ -70,7 +70,7 @@ func (c *Core) zone(i *instance) string {
 // Rule: G-46.
 func (c *Core) hasEnoughGoodReplicas(m *master) bool {
 	least := m.options.MinGoodReplicas
-	return least <= 1 || m.failover.kind.isManual() || c.goodReplicas(m) >= least
+	return least <= 1 || m.failover.kind.IsManual() || c.goodReplicas(m) >= least
 }
 
 // goodReplicas counts the eligible replicas. During an outage it counts only those that

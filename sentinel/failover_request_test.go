@@ -8,6 +8,7 @@ import (
 
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/attempt"
 )
 
 // withReplica returns a rig whose master and replicas have replied to INFO. The master lists only the last replica.
@@ -150,7 +151,7 @@ func TestSuccessorOfPriority0(t *testing.T) {
 	m := r.c.byName["mm"]
 	x := m.replicas[0]
 	x.info.Priority, x.role = 0, replication.Master
-	m.failover = failover{state: stateSelectSlave, kind: kindAdoption, epoch: 1, forced: true}
+	m.failover = failover{state: stateSelectSlave, kind: attempt.Adoption, epoch: 1, forced: true}
 	require.NotPanics(t, func() { r.c.selectForPromotion(m, x) })
 	m.failover, x.promoted = failover{state: stateSelectSlave, epoch: 1}, false
 	x.role = replication.Replica

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/internal/attempt"
 )
 
 // ofDataSet is the INFO of a replica of 10.0.0.1 whose link has been down for the given seconds; -1 = it was never
@@ -115,7 +116,7 @@ func TestSelectionEndsBeforeTheVotesExpire(t *testing.T) {
 	w := newWires(t, around(watched("mm", "10.0.0.1", 6379, 2), 1, 2))
 	m := w.c.masters[0]
 	m.failoverTimeout = 2 * time.Second
-	w.c.startAttempt(m, kindAutomatic)
+	w.c.startAttempt(m, attempt.Automatic)
 	votesExpire := m.ballot.CastAt() + m.timing(w.c).Limit()
 	require.Less(t, votesExpire, m.failover.stateSince+selectionTimeout)
 	require.Less(t, w.c.selectEnd(m), votesExpire)

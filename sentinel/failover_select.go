@@ -76,7 +76,7 @@ func (c *Core) freshSince(m *master) time.Duration {
 	case m.failover.state >= stateSelectSlave && rolesMatter:
 		// Another leader may have promoted a server in between (E-54).
 		return m.failover.electedAt
-	case m.failover.kind.needsInfoSinceStart() || !m.sdown:
+	case m.failover.kind.NeedsInfoSinceStart() || !m.sdown:
 		// A manual failover may have no SDOWN to count from.
 		return m.failover.startedAt
 	case m.maintenanceUntil > m.sdownSince && !c.inMaintenance(m):
@@ -145,7 +145,7 @@ func (r *replica) awaitedAfterReset() bool {
 // pollAndAwaitMaster reports whether d depends on the master's own INFO, and requests it if it is too old.
 func (c *Core) pollAndAwaitMaster(m *master, d *decision) bool {
 	electedAt := m.failover.electedAt
-	replacesEmptyMaster := m.failover.kind.isManual() && m.info.Empty
+	replacesEmptyMaster := m.failover.kind.IsManual() && m.info.Empty
 	ordinary := d.Basis == bestcopy.Current && m.role == replication.Master && !replacesEmptyMaster
 	if ordinary || !c.responds(m) || m.infoAt > electedAt || m.shard != nil {
 		return false
@@ -279,7 +279,7 @@ func (c *Core) abortWithoutReplica(m *master) {
 // otherReplicasWaitEnd is when the leader stops waiting for other replicas if an eligible one has replied. A manual
 // failover is not urgent, so a short stall of the preferred replica must not override its priority.
 func (f *failover) otherReplicasWaitEnd() time.Duration {
-	if f.kind.isManual() {
+	if f.kind.IsManual() {
 		return f.electedAt + replyWait
 	}
 	return f.electedAt + otherReplicasWait
@@ -287,7 +287,7 @@ func (f *failover) otherReplicasWaitEnd() time.Duration {
 
 // infoWaitEnd is when the leader stops waiting for INFO altogether.
 func (c *Core) infoWaitEnd(m *master) time.Duration {
-	if m.failover.kind.isManual() {
+	if m.failover.kind.IsManual() {
 		return m.failover.otherReplicasWaitEnd()
 	}
 	return c.freshSince(m) + replyWait
@@ -333,7 +333,7 @@ func (c *Core) logSelectionFailure(m *master, d *decision) {
 }
 
 func (c *Core) selectionText(d *decision) failovertext.Selection {
-	return failovertext.Selection{Master: d.m.name, Decision: &d.Decision, IsManual: d.m.failover.kind.isManual(), Wait: c.waitText(d)}
+	return failovertext.Selection{Master: d.m.name, Decision: &d.Decision, IsManual: d.m.failover.kind.IsManual(), Wait: c.waitText(d)}
 }
 
 // logRejections logs the reason against each ineligible replica.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"gosentinel/quorum"
+	"gosentinel/sentinel/internal/attempt"
 )
 
 // replicaAttempt is a replica's part in a failover that this Sentinel leads.
@@ -46,7 +47,7 @@ func (c *Core) endAttempt(m *master) {
 // Rule: B-740, B-803, E-61, E-63.
 func (c *Core) restartElectionAfterTilt(m *master) {
 	f := &m.failover
-	if !f.kind.restartsAfterTilt() || f.state != stateWaitStart {
+	if !f.kind.RestartsAfterTilt() || f.state != stateWaitStart {
 		return
 	}
 	f.startedAt = c.now.Mono
@@ -56,13 +57,13 @@ func (c *Core) restartElectionAfterTilt(m *master) {
 }
 
 // begin starts an attempt, which first waits for its election.
-func (f *failover) begin(kind failoverKind, epoch quorum.Epoch, now time.Duration) {
+func (f *failover) begin(kind attempt.Kind, epoch quorum.Epoch, now time.Duration) {
 	*f = failover{state: stateWaitStart, epoch: epoch, startedAt: now, stateSince: now, kind: kind}
 }
 
 // startManual starts a manual failover with the given options.
 func (c *Core) startManual(m *master, want failoverRequest) {
-	c.startAttempt(m, kindManual)
+	c.startAttempt(m, attempt.Manual)
 	m.failover.manualOptions = want
 }
 

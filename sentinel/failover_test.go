@@ -13,6 +13,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/attempt"
 )
 
 const replicaOf1 = "role:slave\r\nmaster_host:10.0.0.1\r\nmaster_port:6379\r\nmaster_link_status:up\r\nslave_priority:100\r\n"
@@ -220,7 +221,7 @@ func TestInProgressHasNoLimitOfItsOwn(t *testing.T) {
 	require.Equal(t, reconfInProgress, r.reconf)
 	require.True(t, r.awaitsRepoint)
 	require.Equal(t, stateNone, m.failover.state)
-	w.c.startAttempt(m, kindManual)
+	w.c.startAttempt(m, attempt.Manual)
 	require.Equal(t, never, m.repointUntil, "a new failover ends what the last one left")
 	require.Equal(t, reconfNone, r.reconf)
 	require.False(t, r.awaitsRepoint)
@@ -388,7 +389,7 @@ func TestRecoveredMasterIsSpared(t *testing.T) {
 	m.sdown = true
 	require.Equal(t, stateSelectSlave, elected(failover{state: stateSelectSlave}), "it is down")
 	m.sdown = false
-	require.Equal(t, stateSelectSlave, elected(failover{state: stateSelectSlave, kind: kindManual}), "by hand")
+	require.Equal(t, stateSelectSlave, elected(failover{state: stateSelectSlave, kind: attempt.Manual}), "by hand")
 	for k := range maxRecoveryAborts {
 		isRepeatedSelection := k == 0
 		require.Equal(t, stateNone, elected(failover{state: stateSelectSlave, promotionWasSent: isRepeatedSelection}))
@@ -419,7 +420,7 @@ func TestDeadlinesThatHavePassed(t *testing.T) {
 	t.Run("a manual failover whose write does not return", func(t *testing.T) {
 		w := alone(t, 1)
 		m := w.c.masters[0]
-		m.failover.kind = kindManual
+		m.failover.kind = attempt.Manual
 		w.pass(m.timing(w.c).Election() + time.Second)
 		require.Equal(t, stateWaitStart, m.failover.state)
 	})

@@ -61,7 +61,7 @@ func (c *Core) promotionDue(m *master) time.Duration {
 func (c *Core) watchPromotion(m *master) {
 	f := &m.failover
 	r := f.promoted
-	if f.kind.coordinates() {
+	if f.kind.Coordinates() {
 		c.stepSwitchover(m)
 		return
 	}
@@ -93,7 +93,7 @@ func (c *Core) pendingPromotion(m *master) promotion.Pending {
 		// A node responds during its election, and reports the master role before it reports its slots.
 		electionEnd := max(f.sentAt, r.promotionSent.repliedAt, r.roleSince) + clusterElectionTimeout
 		p.Responding = r.infoError || r.infoSentAt > electionEnd
-		p.LastResort = r.sdown && f.kind.isManual() && c.isLastResort(m)
+		p.LastResort = r.sdown && f.kind.IsManual() && c.isLastResort(m)
 		return p
 	}
 	isReplica := r.role != replication.Master
@@ -117,7 +117,7 @@ func (c *Core) isLastResort(m *master) bool {
 		return true
 	}
 	// The master works, but proxies hold its writers until the failover ends.
-	return f.kind.isManual() && !m.usesLeases()
+	return f.kind.IsManual() && !m.usesLeases()
 }
 
 // isLate reports whether r's promotion has taken so long that another leader may have finished a

@@ -11,6 +11,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/attempt"
 	"gosentinel/sentinel/internal/hello"
 	"gosentinel/sentinel/internal/names"
 	"gosentinel/sentinel/internal/peermsg"
@@ -59,7 +60,7 @@ func TestFloodOfRisingEpochs(t *testing.T) {
 
 	r.flood(5, func(i int) string { return helloOf(0, uint64(4000+i), "10.0.0.1,6379", 0) })
 	require.Less(t, r.c.epoch, quorum.Epoch(4004))
-	r.c.startAttempt(m, kindManual)
+	r.c.startAttempt(m, attempt.Manual)
 	require.Equal(t, quorum.Epoch(4005), m.failover.epoch, "an attempt waits for no second")
 }
 

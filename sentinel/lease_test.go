@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/internal/attempt"
 	"gosentinel/sentinel/internal/lease"
 )
 
@@ -200,7 +201,7 @@ func TestTheOwnVoteWaitsForLeases(t *testing.T) {
 	m := r.c.byName["mm"]
 	r.lease("p", 1, 400)
 	r.saved()
-	r.c.startAttempt(m, kindAutomatic)
+	r.c.startAttempt(m, attempt.Automatic)
 	r.step(Tick{})
 	r.saved()
 	require.False(t, r.c.ownVoteCounts(m))

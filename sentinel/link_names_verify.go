@@ -61,7 +61,7 @@ func (c *Core) recheckName(r *replica) {
 		c.resolveAgain(&r.instance)
 	}
 	// The replica's name may be this host's own, which shows nothing about DNS (M-7).
-	if n := m.boundName; n != nil && m.failover.kind.coordinates() && m.mayFollowIPs() && n.StartedAt < c.freshSince(m) {
+	if n := m.boundName; n != nil && m.failover.kind.Coordinates() && m.mayFollowIPs() && n.StartedAt < c.freshSince(m) {
 		c.resolveAgain(&m.instance)
 	}
 }

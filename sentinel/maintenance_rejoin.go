@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/attempt"
 )
 
 // A supervised server restarts without a role, and only the Sentinels can give it one. This file
@@ -155,12 +156,12 @@ func (m *master) mayBePromotedReplica(r *replica) bool {
 func (c *Core) maintenanceForbids(m *master, d *decision) bool {
 	f := &m.failover
 	switch {
-	case !c.inMaintenance(m), f.kind.isManual(), f.promotionWasSent:
+	case !c.inMaintenance(m), f.kind.IsManual(), f.promotionWasSent:
 		return false
 	case m.restartedUnassigned():
 		return c.rejoinObstacle(m, d).Exists()
 	}
-	return f.kind == kindAutomatic || m.copies.wasImporting
+	return f.kind == attempt.Automatic || m.copies.wasImporting
 }
 
 // maintenanceRefusesVote reports whether the candidate p, which may be nil, gets no vote because of maintenance.

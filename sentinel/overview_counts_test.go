@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/sentinel/internal/attempt"
 	"gosentinel/sentinel/internal/outage"
 	"gosentinel/sentinel/status"
 )
@@ -90,7 +91,7 @@ func TestSwitchByAPeerOutdatesTheOwnDuration(t *testing.T) {
 //
 // Rule: O-24b.
 func TestSplitVoteWithoutAnOutageFailsOnlyARequest(t *testing.T) {
-	for kind, want := range map[failoverKind]uint64{kindAutomatic: 0, kindAdoption: 0, kindDispute: 0, kindManual: 1, kindCoordinated: 1} {
+	for kind, want := range map[attempt.Kind]uint64{attempt.Automatic: 0, attempt.Adoption: 0, attempt.Dispute: 0, attempt.Manual: 1, attempt.Coordinated: 1} {
 		w := alone(t, 1)
 		m := w.c.masters[0]
 		m.sdown, m.failover.kind = false, kind

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/internal/attempt"
 	"gosentinel/sentinel/internal/census"
 	"gosentinel/sentinel/internal/refusal"
 )
@@ -96,7 +97,7 @@ func TestVotersOfAFreshStartAreAllThatWereNamed(t *testing.T) {
 	m := r.c.byName["mm"]
 	r.meet(0, peerList(testID, peerID(1), peerID(2)+"!", peerID(3)+"!"))
 	r.meet(1, peerList(testID, peerID(0)))
-	r.c.startAttempt(m, kindAutomatic)
+	r.c.startAttempt(m, attempt.Automatic)
 	require.Equal(t, 3, m.votesNeeded(), "a majority of five")
 }
 

@@ -41,7 +41,7 @@ func (c *Core) removeDuplicates(l *link) {
 		m := i.of
 		c.removePeer(i.peer)
 		// An election keeps the majority that it started with, which may be out of reach.
-		if f := &m.failover; f.state == stateWaitStart && !f.kind.isManual() && m.votesGranted() < m.votesNeeded() {
+		if f := &m.failover; f.state == stateWaitStart && !f.kind.IsManual() && m.votesGranted() < m.votesNeeded() {
 			c.endLostElection(m)
 		}
 	}

@@ -29,7 +29,7 @@ type serverQuery struct {
 func (c *Core) queryAndAwaitPeerServers(m *master, d *decision) bool {
 	f := &m.failover
 	comparesCopies := d.Action == bestcopy.Wait || d.Basis == bestcopy.BestAvailable
-	if !comparesCopies || f.kind.isManual() || m.belongsToCluster() {
+	if !comparesCopies || f.kind.IsManual() || m.belongsToCluster() {
 		return false
 	}
 	answered, outstanding := 1, false

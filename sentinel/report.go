@@ -3,6 +3,7 @@ package sentinel
 import (
 	"gosentinel/quorum"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/attempt"
 	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/outage"
 	"gosentinel/sentinel/internal/refusal"
@@ -16,8 +17,8 @@ import (
 
 // attemptCauses has the report's cause for each kind of failover.
 var attemptCauses = [...]string{
-	kindAutomatic: outage.CauseDown, kindManual: outage.CauseManual, kindCoordinated: outage.CauseCoordinated,
-	kindDispute: outage.CauseRepair, kindAdoption: outage.CauseRepair,
+	attempt.Automatic: outage.CauseDown, attempt.Manual: outage.CauseManual, attempt.Coordinated: outage.CauseCoordinated,
+	attempt.Dispute: outage.CauseRepair, attempt.Adoption: outage.CauseRepair,
 }
 
 // reportEvent records an event of m in its outage report. An SDOWN, a vote, a failover attempt or a switch opens a report
@@ -206,7 +207,7 @@ func (c *Core) reportPeerConfig(m *master, p *peer, epoch quorum.Epoch) {
 //
 // Rule: O-24b.
 func (c *Core) reportAbort(m *master, result outage.Result) {
-	x, isManual := m.openReport, m.failover.kind.isManual()
+	x, isManual := m.openReport, m.failover.kind.IsManual()
 	x.Aborted(c.now.Mono, uint64(m.failover.epoch), result)
 	// Candidates compete during an outage, and to record a switch that the servers have made themselves.
 	// They routinely lose an election, and one of them then leads.

@@ -9,6 +9,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/attempt"
 	"gosentinel/sentinel/internal/diagnose"
 )
 
@@ -46,7 +47,7 @@ func (m *master) usesSyncRules() bool {
 	if m.synchronous() {
 		return true
 	}
-	keepsMaster := m.failover.kind == kindDispute && m.disputedSince == never
+	keepsMaster := m.failover.kind == attempt.Dispute && m.disputedSince == never
 	return m.sync.target > 0 && keepsMaster && !m.sdown
 }
 
@@ -60,8 +61,8 @@ func (c *Core) selectSynchronously(m *master) {
 	servers := c.syncServers(m, f.electedAt)
 	late := c.now.Mono >= c.selectEnd(m)
 	// A leader that was elected to keep the master must not replace it only because its own connection has failed.
-	lacksQuorum := f.kind == kindDispute && m.isUnreachableOnlyHere()
-	prefersMaster := !f.kind.isManual() && (!m.sdown || lacksQuorum) && !f.promotionWasSent
+	lacksQuorum := f.kind == attempt.Dispute && m.isUnreachableOnlyHere()
+	prefersMaster := !f.kind.IsManual() && (!m.sdown || lacksQuorum) && !f.promotionWasSent
 	switch {
 	case f.sync.restoring:
 		c.finishRestore(m)
@@ -237,7 +238,7 @@ const detachWaitLimit = time.Second
 // Rule: SY-20.
 func (c *Core) detachAndAwaitCatchUp(m *master, d *decision, servers []syncrep.Server) bool {
 	a := &m.failover.sync
-	if m.failover.kind.coordinates() {
+	if m.failover.kind.Coordinates() {
 		return false // the master stops its stream itself
 	}
 	// While the chosen replica still has a link, a member that has not replied may be receiving the stream too.

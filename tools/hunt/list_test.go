@@ -172,7 +172,7 @@ var defects = []defect{
 		{"sentinel/peer_hello.go", "c.adoptEpoch(h.ConfigEpoch, m)", "_ = 0"},
 	}},
 	{name: "votes that come too late", test: "TestVotesThatComeTooLate", edits: []edit{
-		{"sentinel/elect.go", " && (!over || !f.kind.hasTimeLimit()) {", " {"},
+		{"sentinel/elect.go", " && (!over || !f.kind.HasTimeLimit()) {", " {"},
 	}},
 	{name: "an opinion asked for in the moment of a switch", test: "TestAnOpinionIsOfTheAddressAskedAbout", edits: []edit{
 		{"sentinel/detect_odown.go", "sent.switchCount != m.switched.count", "sent.sentAt < m.switched.at"},
