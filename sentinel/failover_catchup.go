@@ -1,12 +1,11 @@
 package sentinel
 
 import (
-	"fmt"
 	"time"
 
-	"gosentinel/internal/base/plural"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/failovertext"
 	"gosentinel/sentinel/internal/refusal"
 )
 
@@ -96,7 +95,7 @@ func (c *Core) awaitCatchUp(m *master) bool {
 		c.pollCatchUp(m, r)
 		return true
 	case gone != refusal.NoExcuse && f.manualOptions.to.Port == 0 && c.anyCaughtUp(m):
-		c.logLine(event.LevelNotice, fmt.Sprintf("Not promoted: %s: it is %s behind, and another replica has caught up", r.describe(c), plural.Count(int(w.target.Missing(&r.info)), "byte")))
+		c.logLine(event.LevelNotice, m.shortfall(r).Skipped(r.describe(c)))
 		r.tried = true
 		return c.awaitCatchUp(m)
 	case gone != refusal.NoExcuse:
@@ -104,9 +103,7 @@ func (c *Core) awaitCatchUp(m *master) bool {
 	case f.manualOptions.force:
 		w.excuse = refusal.Forced
 	default:
-		c.logLine(event.LevelWarning, fmt.Sprintf("Failover of '%s' aborted after %d ms, the master is unchanged: %s. "+
-			"Retry when replication has recovered, select another replica with TO, or add FORCE to accept the loss",
-			m.name, ms(c.now.Mono-f.stateSince), w.shortfall(r)))
+		c.logLine(event.LevelWarning, m.shortfall(r).Aborted(c.now.Mono-f.stateSince))
 		c.event(event.FailoverAbortSlaveTimeout, &m.instance, "")
 		// The Sentinels then confirm the master in a new epoch, so that proxies get leases again (P-28).
 		c.endAttempt(m)
@@ -161,12 +158,10 @@ func (c *Core) pollCatchUp(m *master, r *replica) {
 	}
 }
 
-// shortfall describes what r lacks.
-func (w *catchUp) shortfall(r *replica) string {
-	if !w.target.Known() {
-		return "the master did not report its offset, so " + r.name + " may lack acknowledged writes"
-	}
-	return fmt.Sprintf("%s is missing %s of the master's replication stream", r.name, plural.Count(int(w.target.Missing(&r.info)), "byte"))
+// shortfall returns what r lacks of m's writes.
+func (m *master) shortfall(r *replica) failovertext.Shortfall {
+	target := m.failover.catchUp.target
+	return failovertext.Shortfall{Master: m.name, Replica: r.name, IsKnown: target.Known(), Bytes: target.Missing(&r.info)}
 }
 
 // logShortfall warns that r is promoted although it has not caught up.
@@ -174,6 +169,6 @@ func (w *catchUp) shortfall(r *replica) string {
 // Rule: G-28, G-29.
 func (c *Core) logShortfall(m *master, r *replica) {
 	if w := &m.failover.catchUp; w.excuse != refusal.NoExcuse && w.target.Missing(&r.info) > 0 {
-		c.logLine(event.LevelWarning, fmt.Sprintf("Failover of '%s' continues because %s: %s", m.name, w.excuse, w.shortfall(r)))
+		c.logLine(event.LevelWarning, m.shortfall(r).Excused(w.excuse))
 	}
 }
