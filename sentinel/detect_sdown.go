@@ -94,14 +94,15 @@ func (c *Core) updateSDown(i *instance) {
 //
 // Rule: E-1, W-6, G-62.
 func (c *Core) masterWentDown(m *master) {
-	_, evidence := c.hostEvidence(m)
-	if evidence != "" {
+	isHostFailing := m.refusedDownTime() <= c.now.Mono || m.isUnreachable()
+	if isHostFailing {
+		_, evidence := c.hostEvidence(m)
 		c.logLine(event.LevelNotice, m.describe(c)+" is SDOWN: "+evidence)
 	}
 	for _, p := range m.peers {
 		p.repliedInOutage, p.disagreements, p.queriedAt = false, 0, never
-		// Such evidence can arise again before an opinion on the previous outage has expired.
-		p.opinionDown = p.opinionDown && evidence == ""
+		// A failing host is SDOWN before down-after, so an opinion on the previous outage may not have expired yet.
+		p.opinionDown = p.opinionDown && !isHostFailing
 	}
 	c.snapshotFollowers(m)
 	c.restoreResetReplicas(m)
