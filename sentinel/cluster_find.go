@@ -132,7 +132,8 @@ func (c *Core) interruption(rc *redisCluster, at *instance, open cluster.Migrati
 	return &diagnose.Interruption{Slot: open.Slot, Target: c.subject(target.of.announcedInstance()), SourceID: at.of.shard.owner}
 }
 
-// interruptionAt returns the first interruption that a master reports, or nil.
+// interruptionAt returns the first slot migration of a master whose other end a failover has replaced, or nil. It takes
+// the migrations from eachOpenSlot, which omits those that the cluster's view does not confirm.
 func (c *Core) interruptionAt(master *instance) (first *diagnose.Interruption) {
 	rc := master.of.shard.of
 	if len(rc.members.At(master.addr).Open) == 0 {

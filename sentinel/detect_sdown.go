@@ -126,8 +126,9 @@ func (m *master) clearDown() {
 	m.odown, m.rebooted, m.killSent = false, false, false
 }
 
-// resetDown forgets all outages of the previous address after a switch. The caller replaces the
-// link, so its count is not updated.
+// resetDown forgets all outages of the previous address after a switch, so that the new master does not inherit them. It
+// need not update the old link's count of SDOWN users: no other instance shares a master's link, and the switch either
+// discards it or hands it to transferLink, which resets the count.
 func (m *master) resetDown() {
 	m.sdownState, m.odownState = sdownState{sdownSince: never}, odownState{odownSince: never}
 	m.endReboot()

@@ -154,8 +154,8 @@ func (r *replica) isNewerThanAnother() (isNewer bool) {
 	return isNewer
 }
 
-// decideFailback returns the obstacle to a failback to target, and the remaining wait. Every responsive peer must have
-// named the same target recently, or Sentinels with different settings would move the master back and forth.
+// decideFailback returns the obstacle to a failback to target, and the remaining wait. A failback is optional and pauses
+// writes, so it requires a group that has been stable for failback-after, which doubles with each attempt.
 func (c *Core) decideFailback(m *master, target *replica) (failback.Obstacle, time.Duration) {
 	now := c.now.Mono
 	return failback.State{
@@ -165,12 +165,18 @@ func (c *Core) decideFailback(m *master, target *replica) (failback.Obstacle, ti
 		IsMasterUnsettled: !c.isHealthyMaster(m) || m.failover.state != stateNone,
 		IsLimited:         now < c.heldUntil(m) || !c.hasEnoughGoodReplicas(m),
 		LacksMajority:     c.disk.Stalled || c.usableSentinels(m) < quorum.Need(m.voters(), m.options.Quorum),
-		HasOtherOpinion: slices.ContainsFunc(m.peers, func(p *peer) bool {
-			isCurrent := p.failbackReportedAt >= max(target.readiness.since, now-3*c.params.PublishPeriod)
-			agrees := p.failbackTarget == target.runID || p.failbackTarget == targetUnknown
-			return !p.sdown && !p.isDisplaced() && !(isCurrent && agrees)
-		}),
+		HasOtherOpinion:   c.hasOtherFailbackOpinion(m, target),
 	}.Decide()
+}
+
+// hasOtherFailbackOpinion reports whether a responsive peer has not recently agreed to target. Without unanimity,
+// Sentinels with different settings would move the master back and forth.
+func (c *Core) hasOtherFailbackOpinion(m *master, target *replica) bool {
+	return slices.ContainsFunc(m.peers, func(p *peer) bool {
+		isCurrent := p.failbackReportedAt >= max(target.readiness.since, c.now.Mono-3*c.params.PublishPeriod)
+		agrees := p.failbackTarget == target.runID || p.failbackTarget == targetUnknown
+		return !p.sdown && !p.isDisplaced() && !(isCurrent && agrees)
+	})
 }
 
 // dueFailback returns the replica to which the master should move now, or nil.

@@ -332,13 +332,15 @@ func (c *Core) mustAbortForRecovery(m *master) bool {
 }
 
 // abortForRecovery aborts an attempt because its master has recovered. That is not a failure, so the next outage starts without
-// a backoff.
+// a backoff. The event is -failover-abort-not-elected although this Sentinel was elected, because Redis Sentinel has no
+// event for a recovery; the log line gives the real cause.
 //
 // Rule: E-34.
 func (c *Core) abortForRecovery(m *master) {
 	invariant.That(m.failover.promoted == nil, "E-34", "aborting the failover of %s while a replica is being promoted", m.name)
 	c.logCoded(event.LevelWarning, event.Event{Code: event.LogMasterRecovered, Master: m.name}, "Failover of '"+m.name+"' aborted: the master is responding again")
 	c.event(event.FailoverAbortNotElected, &m.instance, "")
+	// An earlier candidate's promotion may still be undelivered, and would create a second master.
 	c.withdrawPromotions(m)
 	c.endAttempt(m)
 	// This counts toward maxRecoveryAborts.
