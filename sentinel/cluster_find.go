@@ -133,7 +133,7 @@ func (c *Core) interruption(rc *redisCluster, at *instance, open cluster.Migrati
 }
 
 // interruptionAt returns the first slot migration of a master whose other end a failover has replaced, or nil. It takes
-// the migrations from eachOpenSlot, which omits those that the cluster's view does not confirm.
+// the migrations from eachOpenSlot, which omits those that the cluster's view shows as finished.
 func (c *Core) interruptionAt(master *instance) (first *diagnose.Interruption) {
 	rc := master.of.shard.of
 	if len(rc.members.At(master.addr).Open) == 0 {
