@@ -236,7 +236,8 @@ func (c *Core) NextDeadline() time.Duration {
 	return min(c.lastTick+tickPeriod, c.deadlines.Next(), c.diskDue())
 }
 
-// Connections returns how many connections all instances and peers need, open or not. It takes constant time.
+// Connections returns how many connections all instances and peers need, open or not. The daemon reserves that many
+// file descriptors, so that clients cannot starve the monitoring. It asks after every turn, so this takes constant time.
 func (c *Core) Connections() int { return c.neededConns }
 
 // emit appends an effect that waits until all required changes so far are on disk, so that it cannot reveal state that

@@ -185,7 +185,8 @@ func (c *Core) logPause(m *master) {
 // Rule: B-622, E-6.
 func (c *Core) usableSentinels(m *master) int { return 1 + m.countPeersThat((*peer).canVote) }
 
-// canVote reports whether p is not SDOWN and its replies count as its own.
+// canVote reports whether p is not SDOWN, and no other Sentinel has taken its address. That Sentinel's vote would
+// otherwise count twice.
 func (p *peer) canVote() bool { return !p.sdown && !p.isDisplaced() }
 
 // rank counts the peers that start an election before this Sentinel. Starting one slot apart avoids split votes.

@@ -317,4 +317,5 @@ func (c *Core) endFailover(m *master, promotedDown bool) {
 	}
 }
 
+// reset ends the repointing when SENTINEL RESET has removed the replicas.
 func (r *repointState) reset() { r.repointUntil = never }

@@ -119,7 +119,7 @@ func (c *Core) newLink(i *instance, hasPubSub bool) *link {
 	return l
 }
 
-// connections returns how many connections l needs.
+// connections returns how many connections l needs. The daemon reserves a file descriptor for each; see Core.Connections.
 func (l *link) connections() int {
 	if l.hasPubSub {
 		return 2

@@ -159,7 +159,8 @@ func (c *Core) considerFollowingByIP(m *master, r *replica) {
 	c.sendGated(&r.link.cmd, pending{kind: sendRelink, inst: &r.instance}, []string{m.commandName("SLAVEOF"), ip, itoa(m.addr.Port)})
 }
 
-// mayBeUnresolvedService reports whether a is an IP, and a declared server's Service has none yet.
+// mayBeUnresolvedService reports whether a is an IP, and a declared server's Service has none yet. The IP may then be
+// that of a member, so the callers wait for the lookup before they probe it as an unknown server.
 func (c *Core) mayBeUnresolvedService(m *master, a replication.Addr) bool {
 	return isLiteral(a.Host) && slices.ContainsFunc(m.options.Servers.Endpoints(), func(e conf.Endpoint) bool {
 		return membership.IsServiceName(e.Host) && c.names.IP(e.Host) == ""

@@ -58,7 +58,7 @@ func (w *ackWaiter) act(c *Core) {
 	if w.saved {
 		reply.IfNotSaved = resp.Err(textNotSaved)
 		// The write may have failed while the peers were awaited.
-		if c.saveError != "" && c.durableSeq >= c.requiredSeq {
+		if c.diskProblem().HasFailed() && c.durableSeq >= c.requiredSeq {
 			reply.Value = reply.IfNotSaved
 		}
 	}

@@ -45,6 +45,7 @@ func (r *replica) hasFallenBehind() bool {
 	return r.of.sdown && !servesAgain && r.currency() == health.Outdated
 }
 
+// isCurrent reports whether r is known to have kept up with its master until that failed, so that it can replace the master.
 func (r *replica) isCurrent() bool { return r.currency() == health.Current }
 
 // hasOutdatedFiles reports whether r would lose its data in a power cut.

@@ -21,8 +21,8 @@ import (
 
 // syncAttempt is the leader's state during one attempt. Each attempt starts with the zero value.
 type syncAttempt struct {
-	// required is the lowest offset found to cover every acknowledged write, if hasRequired is set. It is not
-	// recomputed, because clients that bypass the proxies keep raising the offsets and no replica might catch up.
+	// required is the lowest offset found to cover every acknowledged write, if hasRequired is set. Later
+	// decisions reuse it, because clients that bypass the proxies keep raising the offsets and no replica might catch up.
 	required    int64
 	hasRequired bool
 	replID      string // of the master that reported required, when the master is kept

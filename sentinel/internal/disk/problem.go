@@ -11,9 +11,12 @@ type Problem struct {
 // Exists reports whether there is a problem.
 func (p Problem) Exists() bool { return p != Problem{} }
 
+// HasFailed reports whether the last write has failed.
+func (p Problem) HasFailed() bool { return p.Error != "" }
+
 // String describes the problem, or returns "". An error says more than a stall, so it takes precedence.
 func (p Problem) String() string {
-	if p.IsStalled && p.Error == "" {
+	if p.IsStalled && !p.HasFailed() {
 		return "a write has stalled for more than a second"
 	}
 	return p.Error
