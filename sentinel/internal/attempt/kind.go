@@ -1,7 +1,6 @@
 package attempt
 
-// Kind is the reason for an attempt. Other code uses the predicates below instead of comparing kinds, so this
-// file lists every difference between them.
+// Kind is the reason for an attempt. The predicates below describe how the kinds differ.
 type Kind uint8
 
 // The kinds of attempts.
