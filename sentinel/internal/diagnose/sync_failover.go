@@ -162,9 +162,9 @@ func (p *SyncPromotion) ColdStart() (risk, line string) {
 			"normally at most the last two seconds with appendfsync everysec"
 		claim += " of those that respond"
 		caveat += ". " + loss
-		risk = "all members had restarted. " + loss
+		risk = strings.ToLower(which) + " had restarted. " + loss
 	case !p.HasAOF:
-		risk = "all members had restarted, and it has no append-only file, so it lacks the writes after its last snapshot"
+		risk = strings.ToLower(which) + " had restarted, and it has no append-only file, so it lacks the writes after its last snapshot"
 	}
 	return risk, fmt.Sprintf("%s of '%s' have restarted. Promoting %s, which %s; writes that it lacks are lost%s", which, p.Master, p.Server, claim, caveat)
 }

@@ -22,8 +22,8 @@ func TestColdStartIsRiskyWithoutAFileOrAMember(t *testing.T) {
 	}{
 		{SyncPromotion{Members: restarted, HasAOF: true}, `^$`, `^All members .* which has the most recent data;`},
 		{SyncPromotion{Members: restarted, HasAOF: true, IsEstimate: true}, `^$`, `which probably has`},
-		{SyncPromotion{Members: restarted}, `no append-only file`, `^All members`},
-		{SyncPromotion{Members: oneAbsent, HasAOF: true}, `h:3 did not return`, `^2 of the 3 members .* of those that respond`},
+		{SyncPromotion{Members: restarted}, `^all members had restarted, .* no append-only file`, `^All members`},
+		{SyncPromotion{Members: oneAbsent, HasAOF: true}, `^2 of the 3 members had restarted. h:3 did not return`, `^2 of the 3 members .* of those that respond`},
 		{SyncPromotion{Members: oneValid, HasAOF: true}, `^$`, `^2 of the 3 members`},
 	} {
 		risk, line := tc.promotion.ColdStart()
