@@ -127,6 +127,10 @@ func TestByteOrderMark(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, plain.State, converted.State)
 	assert.Equal(t, string(Rewrite([]byte(groupLines), plain.Values, nil, plain.State)), string(Rewrite([]byte(utf16), plain.Values, nil, plain.State)))
+	_, err = load("\xff\xfe#\x00\r\x00\n\x00requirepass secret\n")
+	var fatal *FatalError
+	require.ErrorAs(t, err, &fatal)
+	assert.Contains(t, fatal.Hint, "UTF-16")
 	assert.Contains(t, check("hz\u00a01").Problems[0].Hint, "U+00A0")
 }
 

@@ -110,6 +110,9 @@ func (l *loader) reject(p place, message string) error {
 	if strings.Contains(e.Text, "\r") {
 		e.Hint = hintCR
 	}
+	if strings.Contains(p.raw, "\x00") {
+		e.Hint = syntax.ErrEncoding.Error()
+	}
 	return l.fail(e)
 }
 

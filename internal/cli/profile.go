@@ -51,6 +51,9 @@ func applyProfile(c *cobra.Command) error {
 	if err != nil {
 		return fmt.Errorf("cannot read the profile: %w", err)
 	}
+	if err := syntax.CheckEncoding(text); err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
 	// This is decided first, because setting a flag marks it as given.
 	wanted := slices.DeleteFunc(slices.Clone(profileOptions), func(name string) bool { return !takesFromProfile(c, name) })
 	for number, line := range syntax.Lines(lineEnds.Replace(syntax.Decode(string(text)))) {

@@ -105,6 +105,10 @@ func (c *serverConfig) readFile(path string) error {
 	if c.bytesRead > maxConfigBytes {
 		return fmt.Errorf("%s: the configuration and its included files exceed the limit of %d MiB", path, maxConfigBytes>>20)
 	}
+	err = syntax.CheckEncoding(text)
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
 	for _, line := range syntax.Lines(string(text)) {
 		if len(c.lines) >= maxConfigLines {
 			return fmt.Errorf("%s: the configuration and its included files exceed the limit of %d lines", path, maxConfigLines)

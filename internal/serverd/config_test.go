@@ -62,6 +62,7 @@ func TestIncludedFiles(t *testing.T) {
 	require.Empty(t, h.config.value("hz"))
 	for config, want := range map[string]string{
 		"include absent": "no such file", "include cycle": "includes itself", "include half\ninclude half": "limit of 2 MiB",
+		"#\x00 \x00\n\x00h\x00z\x00": "UTF-16",
 	} {
 		h.configure(config)
 		_, err := ReadSettings(h.options.Argv)

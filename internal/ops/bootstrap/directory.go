@@ -140,6 +140,9 @@ func (d *deployment) read(name string) error {
 			return fmt.Errorf("cannot read %s: %w", d.root, err)
 		}
 		for file, text := range d.stored[dir] {
+			if dir == privateDir && filepath.Ext(file) == ".pass" && syntax.CheckEncoding(text) != nil {
+				return fmt.Errorf("%s: %w", filepath.Join(d.root, dir, file), syntax.ErrEncoding)
+			}
 			if dir == privateDir || (dir == scriptsDir && scriptWithCRLF.Match(text)) {
 				d.stored[dir][file] = hostplan.WithLF(syntax.Decode(text))
 			}
@@ -197,6 +200,8 @@ func (d *deployment) readShared() error {
 		case errors.Is(err, fs.ErrNotExist) && isOptional:
 		case err != nil:
 			return err
+		case syntax.CheckEncoding(text) != nil:
+			return fmt.Errorf("%s: %w", path, syntax.ErrEncoding)
 		case filepath.Ext(file) == ".conf" && len(hostplan.Directives(text)) == 0:
 			// A server would start from such a file, without its passwords or its data.
 			return fmt.Errorf("%s has no settings; restore it, and end its lines with LF or CRLF", path)

@@ -16,3 +16,12 @@ func TestPasswordFileInUTF16(t *testing.T) {
 	defer d.Close()
 	require.Equal(t, "pw\n", string(d.PasswordFiles()["app.pass"]))
 }
+
+func TestFileWithTwoEncodingsIsRejected(t *testing.T) {
+	for _, file := range []string{"server.conf", "server.env", "private/app.pass"} {
+		root := create(t, testGroup)
+		require.NoError(t, os.WriteFile(filepath.Join(root, file), []byte("\xff\xfe#\x00\n\x00hz 10\n"), 0o600))
+		_, err := Open(root)
+		require.ErrorContains(t, err, "save it as UTF-8", file)
+	}
+}

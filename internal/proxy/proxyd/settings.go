@@ -322,6 +322,9 @@ func Read(name, text string, args []string) (s Settings, wrong []Problem) {
 		apply(0, ControlEnv+": ", []string{"control", control})
 	}
 	for n, line := range syntax.Lines(text) {
+		if strings.Contains(line, "\x00") {
+			return s, []Problem{{name, n, syntax.ErrEncoding.Error()}}
+		}
 		if words, ok := syntax.Words(line); strings.Contains(strings.TrimSpace(line), "\r") && len(words) == 0 {
 			wrong = append(wrong, Problem{name, n, "a carriage return does not end a line; convert the file to LF or CRLF line endings"})
 		} else if !ok {

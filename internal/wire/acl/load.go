@@ -23,6 +23,9 @@ const maxProblemBytes = 64 << 10
 //
 // Rule: K-6.4, C-83.
 func (us *Users) Load(path string, text []byte) error {
+	if err := syntax.CheckEncoding(text); err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
 	var users []*User
 	var problems strings.Builder
 	seen := make(map[string]bool)

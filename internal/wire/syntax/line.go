@@ -1,11 +1,11 @@
 package syntax
 
 import (
+	"errors"
 	"fmt"
 	"iter"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 
 	encoding "golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
@@ -18,17 +18,28 @@ import (
 // passwords need not be UTF-8.
 func Decode[T string | []byte](content T) T {
 	text, _, _ := transform.String(encoding.BOMOverride(transform.Nop), string(content)) // the decoders replace invalid input instead of failing
-	// Text that a shell has appended to UTF-16 decodes as characters outside ASCII, which can hide a
-	// directive or change a password. Such a file keeps its NUL bytes, so that its reader rejects it.
-	if last, size := utf8.DecodeLastRuneInString(text); isUTF16(string(content)) && size > 0 && last > unicode.MaxASCII {
+	// UTF-8 that a shell has added to UTF-16 decodes as other characters, which can hide a directive
+	// or a password. Such a file keeps its NUL bytes, so that CheckEncoding rejects it.
+	isUTF16 := strings.HasPrefix(string(content), "\xff\xfe") || strings.HasPrefix(string(content), "\xfe\xff")
+	if isUTF16 && strings.ContainsFunc(text, mayBeTwoBytesOfText) {
 		return content
 	}
 	// Each part of a concatenated file can begin with a mark.
 	return T(strings.ReplaceAll(text, "\n\ufeff", "\n"))
 }
 
-func isUTF16(text string) bool {
-	return strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff")
+// mayBeTwoBytesOfText reports whether UTF-8 text can decode as r. No byte of text is lower than a tab.
+func mayBeTwoBytesOfText(r rune) bool { return r>>8 >= '\t' && r != '\ufeff' }
+
+// ErrEncoding is the error of CheckEncoding.
+var ErrEncoding = errors.New("the file has NUL bytes, so all or part of it may be UTF-16; save it as UTF-8")
+
+// CheckEncoding rejects a file that Decode cannot convert, because a reader would miss some of its lines.
+func CheckEncoding[T string | []byte](content T) error {
+	if strings.Contains(string(Decode(content)), "\x00") {
+		return ErrEncoding
+	}
+	return nil
 }
 
 // Lines decodes a file and yields its lines with their numbers, from 1, without the line feed.
@@ -67,9 +78,6 @@ func Words(line string) (words []string, ok bool) {
 // InvisibleHint names the first character of line that looks like a blank or like nothing
 // and is neither, as in text copied from a web page or a terminal. It is "" if there is none.
 func InvisibleHint(line string) string {
-	if isUTF16(line) { // the first line of a file that Decode has left unchanged
-		return "the file is UTF-16, but may have UTF-8 appended; save it as UTF-8"
-	}
 	for _, r := range line {
 		if !unicode.IsPrint(r) && (r > ' ' || !resp.IsSpace(byte(r))) {
 			return fmt.Sprintf("the line contains the invisible character %U; retype it", r)

@@ -116,7 +116,7 @@ func TestDecode(t *testing.T) {
 		"\ufeffcaf\xe9 \ufeff":   "caf\xe9 \ufeff",
 		"\xff\xfe\xe9\x00\n\x00": "é\n",
 		"\xfe\xff\x00\xe9\x00\n": "é\n",
-		"\xff\xfe\x0a\x4e\n\x00": "\u4e0a\n",
+		"\xff\xfe\x0a\x04\n\x00": "\u040a\n",
 		"\xff\xfea\x00":          "a",
 	} {
 		require.Equal(t, want, Decode(content), "%q", content)
@@ -126,8 +126,10 @@ func TestDecode(t *testing.T) {
 // A line that a shell appends to a UTF-16 file must not disappear into the comment before it.
 func TestDecodeLeavesMixedEncodingsUnchanged(t *testing.T) {
 	const comment = "\xff\xfe#\x00 \x00a\x00"
-	for _, appended := range []string{"\nrequirepass secret\n", "requirepass secret\n", "odd", "port 26380"} {
+	for _, appended := range []string{"\nrequirepass secret\n", "requirepass secret\n", "odd", "port 26380", "port 2638\nh\x00z\x00"} {
 		require.Equal(t, comment+appended, Decode(comment+appended))
-		require.Contains(t, InvisibleHint(comment+appended), "save it as UTF-8")
+		require.ErrorIs(t, CheckEncoding(comment+appended), ErrEncoding)
 	}
+	require.ErrorIs(t, CheckEncoding("hz 10\n#\x00\n\x00"), ErrEncoding, "PowerShell appends UTF-16 to any file")
+	require.NoError(t, CheckEncoding(comment))
 }
