@@ -38,7 +38,7 @@ var clusterDefects = []defect{
 	{name: "a node is made to rise before it has heard of the take-over", test: "TestEpochIsRaisedOnlyAfterTakeoverIsKnown", edits: []edit{
 		{"sentinel/cluster_order.go", "bumps.Require(n.Epoch)", ""},
 	}},
-	{name: "an owner that was not known makes a new shard", test: "TestOwnerThatWasNotKnown", edits: []edit{
+	{name: "an owner that was not known makes a new shard", test: "TestOwnerThatWasNotKnown", in: "sentinel", edits: []edit{
 		{"internal/rules/cluster/match.go", "return v.continuesShard(s, name, m) },", "return false },"},
 	}},
 	{name: "an order is delivered when the cut ends", transcript: "cluster-late-order.txt", shows: `0-16383 10.0.0.2:6381`, edits: []edit{
@@ -93,7 +93,7 @@ var clusterDefects = []defect{
 	{name: "a late Sentinel trusts a replica with another shard's replication ID", ci: true, transcript: "cluster-moved-replica.txt", shows: `BROKEN .* I-59: .*`, edits: []edit{
 		{"sentinel/cluster_hold.go", "return seen && (m != r.of || ids.incomplete)", "return seen && m == r.of && ids.incomplete"},
 	}},
-	{name: "a moved replica takes its former shard along", test: "TestMovedReplicaIsPromotedInItsNewShard", edits: []edit{
+	{name: "a moved replica takes its former shard along", test: "TestMovedReplicaIsPromotedInItsNewShard", in: "sentinel", edits: []edit{
 		{"internal/rules/cluster/match.go", "if m.Slots == nil || s.Overlaps(m.Slots) {", "if s != nil {"},
 	}},
 }
