@@ -73,3 +73,12 @@ func TestReplyAfterWrite(t *testing.T) {
 		})
 	}
 }
+
+// Rule: E-40.
+func TestReleaseKeepsWhatWaitsForALaterWrite(t *testing.T) {
+	first, second := sentinel.Respond{ID: 1}, sentinel.Respond{ID: 2}
+	var box Outbox
+	require.Empty(t, box.Push([]sentinel.Effect{{After: 1, Action: first}, {After: 2, Action: second}}))
+	require.Equal(t, []sentinel.Action{first}, box.Release(1, true))
+	require.Equal(t, []sentinel.Action{second}, box.Release(2, true))
+}

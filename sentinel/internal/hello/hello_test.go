@@ -107,3 +107,11 @@ func TestClockAdvancesUntilItExpires(t *testing.T) {
 	_, ok = Clock{}.StampAt(0, time.Second)
 	require.False(t, ok)
 }
+
+func TestNamesNeedsFiveFields(t *testing.T) {
+	runID, master := Names([]byte("10.0.0.1,26379,id,0,m,"))
+	require.Equal(t, "id m", string(runID)+" "+string(master))
+	runID, master = Names([]byte("10.0.0.1,26379,id,0,m"))
+	require.Nil(t, runID)
+	require.Nil(t, master)
+}
