@@ -57,7 +57,7 @@ func FuzzRewrite(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		cfg, err := load(text)
 		if err != nil || strings.Contains(lower(text), "include") || strings.Contains(lower(text), "rename-command") {
-			t.Skip() // what an include or our own commands give is appended again (C-30)
+			return // what an include or our own commands give is appended again (C-30)
 		}
 		cfg.State.MyID = strings.Repeat("a", runIDLen)
 		first := Rewrite([]byte(text), cfg.Values, []string{defaultUser}, cfg.State)

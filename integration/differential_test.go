@@ -51,7 +51,7 @@ func TestRequestsAgainstTheOriginal(t *testing.T) {
 	t.Parallel()
 	fixture.NeedsOriginal(t)
 	if !fixture.Programs.Release.Is("redis-7.0") {
-		t.Skip("testdata/differences.txt lists the differences from the Sentinel of Redis 7.0")
+		tier.NotApplicable(t, "testdata/differences.txt lists the differences from the Sentinel of Redis 7.0")
 	}
 	rows := readDifferences(t, "testdata/differences.txt")
 	other := live(t)

@@ -15,6 +15,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 )
 
 var emptied = flag.Int("emptied", 1, "how many masters TestAMasterThatRestartsEmptyIsReplaced restarts in each way")
@@ -120,7 +121,7 @@ func TestAMasterThatRestartsEmptyIsReplaced(t *testing.T) {
 	for _, diskless := range []string{"yes", "no"} {
 		t.Run("diskless "+diskless, func(t *testing.T) {
 			if diskless == "no" && *emptied < 20 {
-				t.Skip("measured only")
+				tier.NotApplicable(t, "this case only measures, with a count of 20 or more")
 			}
 			kept := 0
 			for range *emptied {

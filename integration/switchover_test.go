@@ -13,6 +13,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 )
 
 var switchovers = flag.Int("switchovers", 4, "how many masters TestSwitchoversUnderWrites moves in each way")
@@ -137,7 +138,7 @@ func TestSwitchoversUnderWrites(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			fixture.NeedsOriginal(t)
 			if !tc.keeps && *switchovers < 20 {
-				t.Skip("measured only")
+				tier.NotApplicable(t, "this case only measures, with a count of 20 or more")
 			}
 			c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{Kinds: tc.kinds, DownAfter: fixture.LongDownAfter, FailoverTimeout: 3 * time.Second})
 			l := startWriters(t, c, 8)

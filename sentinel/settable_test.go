@@ -238,7 +238,7 @@ func FuzzSettable(f *testing.F) {
 	f.Fuzz(func(t *testing.T, k uint8, value string) {
 		s := list[int(k)%len(list)]
 		if s.name == "monitor: name" && value == "mm" {
-			t.Skip()
+			return
 		}
 		s.check(t, value)
 	})

@@ -76,7 +76,7 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       - run: sudo apt-get update -q && sudo apt-get install -q -y nftables && sudo modprobe br_netfilter
-      - run: sudo systemd-run --scope -p Delegate=yes env PATH="$PATH" GOSENTINEL_TEST_STRICT=dependencies make gate PARTS=kubernetes
+      - run: sudo systemd-run --scope -p Delegate=yes env PATH="$PATH" GOSENTINEL_TEST_STRICT=applicable make gate PARTS=kubernetes
       - uses: actions/upload-artifact@v4
         if: always()
         with:

@@ -17,6 +17,7 @@ import (
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/site"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 )
 
 // Debian's exporter shows of a Sentinel what it shows of the original: the same
@@ -157,7 +158,7 @@ func TestExporterRunsAsTheUsersFromInit(t *testing.T) {
 	t.Run("Sentinel", func(t *testing.T) { shows(t, h.SentinelAddr, "viewer", "redis_sentinel_master_ok_slaves", "2") })
 	t.Run("cluster node", func(t *testing.T) {
 		if bed.Programs.Release.Before(7, 0) {
-			t.Skip("cluster-port needs Redis 7.0")
+			tier.NotApplicable(t, "cluster-port needs Redis 7.0")
 		}
 		user := regexp.MustCompile(`(?m)^user exporter .*`).FindString(h.Read("server.conf"))
 		node, err := bed.Redis("node", testbed.RedisOptions{Lines: []string{"cluster-enabled yes", fmt.Sprint("cluster-port ", bed.Port()), user}})

@@ -215,7 +215,7 @@ func TestTableSample(t *testing.T) {
 func TestTableWithPeer(t *testing.T) {
 	tier.OnRequest(t)
 	if !*runPeer {
-		t.Skip("needs -peer")
+		tier.NotApplicable(t, "needs -peer")
 	}
 	plan{paths: map[path]string{sentinelPort: ""}, events: without(failback, failoverFrom, powerCut), isPeer: true}.run(t)
 }

@@ -24,7 +24,7 @@ var (
 func onClusterServers(t *testing.T, test func(*testing.T, testbed.Programs)) {
 	fixture.EachServer(t, func(t *testing.T, server testbed.Programs) {
 		if server.Release.Before(7, 0) {
-			t.Skip("a cluster from init needs Redis 7.0")
+			tier.NotApplicable(t, "a cluster from init needs Redis 7.0")
 		}
 		test(t, server)
 	})

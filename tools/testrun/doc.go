@@ -7,7 +7,7 @@
 //
 // These environment variables apply:
 //
-//	GOSENTINEL_TEST_STRICT    all: a skipped test fails the run; dependencies: only if it lacks a program or privilege
+//	GOSENTINEL_TEST_STRICT    applicable: a skip fails the run, except for tier.NotApplicable; all: only a subtest may use that
 //	GOSENTINEL_TEST_FAILURES  a file to which the list of failures is also appended
 //	GOSENTINEL_TEST_RESULTS   a file to which the result, name and duration of each test are appended
 package main

@@ -77,7 +77,7 @@ func run(args []string, out io.Writer) error {
 	switch os.Getenv("GOSENTINEL_TEST_STRICT") {
 	case "all":
 		r.requireRun(selected.tests)
-	case "dependencies":
+	case "applicable":
 		r.requireRun(nil)
 	}
 	failures := o.describeFailures(r.failures)

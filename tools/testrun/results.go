@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"gosentinel/internal/testkit/tier"
 )
 
 // event is a line of `go test -json`.
@@ -31,14 +33,14 @@ type results struct {
 	output   map[testID]string // of the tests that have not ended
 	ended    map[testID]string // pass, fail or skip
 	failures []failure
-	// lacking are the tests that were skipped because a program or a privilege is missing.
-	lacking []failure
+	// skipped are the tests that should have run, such as those that lack a program or a privilege.
+	skipped []failure
 }
 
 var (
 	progressLine = regexp.MustCompile(`^=== (RUN|PAUSE|CONT|NAME)`)
-	// missingDependency matches the messages of fixture.Needs and its equivalents in other modules.
-	missingDependency = regexp.MustCompile(`.*(skipped for want of|is not installed|no original to compare with|needs root).*`)
+	// intendedSkip matches the messages with which package tier skips a test.
+	intendedSkip = regexp.MustCompile(`: (not applicable: |set ` + tier.Variable + `=)`)
 )
 
 func newResults(out, record io.Writer, verbose bool) *results {
@@ -91,9 +93,10 @@ func (r *results) endTest(e event) {
 		r.fail(id, failureMessage(r.output[id]))
 		return
 	}
-	if message := missingDependency.FindString(r.output[id]); message != "" && e.Action == "skip" {
-		r.lacking = append(r.lacking, failure{id, strings.TrimSpace(message)})
-		fmt.Fprintf(r.out, "skip\t%s %s: %s\n", e.Package, e.Test, strings.TrimSpace(message))
+	if e.Action == "skip" && !intendedSkip.MatchString(r.output[id]) {
+		message := failureMessage(r.output[id])
+		r.skipped = append(r.skipped, failure{id, "skipped: " + message})
+		fmt.Fprintf(r.out, "skip\t%s %s: %s\n", e.Package, e.Test, message)
 	}
 }
 
@@ -135,9 +138,9 @@ func (r *results) fail(id testID, reason string) {
 	}
 }
 
-// requireRun fails each of the tests that has not run, and each test that lacked a dependency.
+// requireRun fails each of the tests that has not run, and each test that was skipped unintentionally.
 func (r *results) requireRun(tests []testID) {
-	r.failures = append(r.failures, r.lacking...)
+	r.failures = append(r.failures, r.skipped...)
 	for _, id := range tests {
 		isReported := slices.ContainsFunc(r.failures, func(f failure) bool { return f.pkg == id.pkg })
 		if r.ended[id] != "pass" && !isReported {

@@ -147,22 +147,23 @@ func TestStrictRunFailsForSkippedTests(t *testing.T) {
 	inModule(t, map[string]string{
 		"lacks": `func TestA(t *testing.T) { t.Run("sub", func(t *testing.T) { t.Skip("skipped for want of redis-server") }) }`,
 		"skips": `func TestB(t *testing.T) { t.Skip("never runs") }`,
-		"fine":  `func TestC(t *testing.T) { t.Run("sub", func(t *testing.T) { t.Skip("does not apply") }); t.Run("other", func(*testing.T) {}) }`,
+		"other": `func TestD(t *testing.T) { t.Skip("not applicable: another server") }`,
+		"fine":  `func TestC(t *testing.T) { t.Run("sub", func(t *testing.T) { t.Skip("not applicable: another server") }); t.Run("other", func(*testing.T) {}) }`,
 	})
 	out, err := runTests("-tiers", "quick", "./...")
 	require.NoError(t, err)
 	require.Contains(t, out, "skipped for want of redis-server")
-	require.Contains(t, out, "2 passed, 0 failed, 1 skipped\n")
+	require.Contains(t, out, "2 passed, 0 failed, 2 skipped\n")
 
 	t.Setenv("GOSENTINEL_TEST_STRICT", "all")
 	out, err = runTests("-tiers", "quick", "./...")
 	require.ErrorIs(t, err, errTestsFailed)
-	require.ElementsMatch(t, []string{"gosentinel/lacks TestA/sub", "gosentinel/skips TestB"}, captures(`(?m)^FAILED (.*)`, out))
+	require.ElementsMatch(t, []string{"gosentinel/lacks TestA/sub", "gosentinel/skips TestB", "gosentinel/other TestD"}, captures(`(?m)^FAILED (.*)`, out))
 
-	t.Setenv("GOSENTINEL_TEST_STRICT", "dependencies")
+	t.Setenv("GOSENTINEL_TEST_STRICT", "applicable")
 	out, err = runTests("-tiers", "quick", "./...")
 	require.ErrorIs(t, err, errTestsFailed)
-	require.Equal(t, []string{"gosentinel/lacks TestA/sub"}, captures(`(?m)^FAILED (.*)`, out))
+	require.ElementsMatch(t, []string{"gosentinel/lacks TestA/sub", "gosentinel/skips TestB"}, captures(`(?m)^FAILED (.*)`, out))
 }
 
 func TestRunWithoutATestFails(t *testing.T) {

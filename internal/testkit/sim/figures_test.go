@@ -162,7 +162,7 @@ func TestMassFigure(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	if invariant.Enabled {
-		t.Skip("it counts, and is run without -race")
+		tier.NotApplicable(t, "invariant checks would change the counts")
 	}
 	const masters = 300
 	tr := newTrial(1, masters)

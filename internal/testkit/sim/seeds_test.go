@@ -56,7 +56,7 @@ func TestSeeds(t *testing.T) {
 		}
 	}
 	if len(seeds) == 0 {
-		t.Skip("-seeds is 0")
+		tier.NotApplicable(t, "-seeds is 0")
 	}
 	outcomes := playAll(t, seeds)
 	var took []time.Duration

@@ -74,7 +74,7 @@ func TestSlowDiskMassFigure(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	if invariant.Enabled {
-		t.Skip("it counts, and is run without -race")
+		tier.NotApplicable(t, "invariant checks would change the counts")
 	}
 	freePromoted, freeKnow := massOn(t, 0)
 	slowPromoted, slowKnow := massOn(t, slowWrite)

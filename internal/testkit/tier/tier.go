@@ -73,6 +73,12 @@ func Nightly(t testing.TB) {
 // OnRequest keeps a test out of all tiers, because it has its own make target or needs a flag.
 func OnRequest(testing.TB) {}
 
+// NotApplicable skips a test that has no meaning with this server, build or flags. Any other skip fails the gate.
+func NotApplicable(t testing.TB, reason string) {
+	t.Helper()
+	t.Skip("not applicable: " + reason)
+}
+
 func skipUnless(t testing.TB, tier Tier) {
 	t.Helper()
 	if !Includes(t, tier) {
