@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	containerGuide = "docs/guides/containers.md"
+	containerGuide = "docs/guides/kubernetes.md"
 	imagePassword  = "/etc/gosentinel/secret/requirepass"
 )
 

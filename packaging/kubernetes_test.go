@@ -66,7 +66,8 @@ func TestKubernetes(t *testing.T) {
 	}
 
 	// The guide's preStop hook is part of a container. Package integration/manual runs its command.
-	_, hook, _ := strings.Cut(read(t, containerGuide), "```yaml\n")
+	_, hook, _ := strings.Cut(read(t, containerGuide), "# Switch over before a Redis pod stops\n")
+	_, hook, _ = strings.Cut(hook, "```yaml\n")
 	hook, _, _ = strings.Cut(hook, "```")
 	var container map[string]any
 	require.NoError(t, yaml.Unmarshal([]byte(hook), &container))

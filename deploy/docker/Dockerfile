@@ -3,7 +3,7 @@
 #   docker build -f deploy/docker/Dockerfile -t gosentinel .
 #
 # The container does not start until a password file is mounted at
-# /etc/gosentinel/secret/requirepass. See docs/guides/containers.md.
+# /etc/gosentinel/secret/requirepass. See docs/guides/kubernetes.md.
 #
 # The image contains the binary and CA certificates, but no shell. For
 # notification scripts, or charts with their own start scripts, build this instead:

@@ -42,7 +42,7 @@ func TestMasterFailsAgainBeforeItsReplicasResync(t *testing.T) {
 	}
 }
 
-// docs/reference/limits.md recommends min-replicas-to-write against that loss. The advice holds only
+// docs/reference/guarantees.md recommends min-replicas-to-write against that loss. The advice holds only
 // if the master does not count a replica that waits for its full sync.
 func TestMinReplicasRefusesWritesUntilAReplicaResyncs(t *testing.T) {
 	t.Parallel()

@@ -13,7 +13,7 @@ import (
 	"gosentinel/internal/wire/reply"
 )
 
-// The procedures follow docs/guides/synchronous.md. Each begins and ends with a healthy group.
+// The procedures follow docs/guides/operations.md. Each begins and ends with a healthy group.
 
 // step records a step of a procedure, which counts as a fault.
 func (g *group) step(name string, server *node) {

@@ -16,7 +16,7 @@ import (
 // Rule: M-67.
 func TestUniversalClientNeedsOneProxy(t *testing.T) {
 	t.Parallel()
-	guide, err := os.ReadFile("../../docs/guides/production.md")
+	guide, err := os.ReadFile("../../docs/guides/clients.md")
 	require.NoError(t, err)
 	require.Contains(t, string(guide), "Do not give a library a list of all proxies.")
 

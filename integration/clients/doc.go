@@ -12,7 +12,7 @@
 // The flag -sentinel tests another binary instead of a new build.
 //
 // In TestTable, a self-managed group serves three paths together, and `apply` delivers a group and a cluster
-// from `init` to hosts with systemd. Applications reach those two as the production guide says: at
+// from `init` to hosts with systemd. Applications reach those two as the clients guide says: at
 // clients/app-url, through a local proxy with the generated clients/proxy-NAME.conf. The gate runs a sample with each
 // path, and each event except the power cut. CI runs only Sidekiq, through the proxy.
 //

@@ -25,7 +25,7 @@ type knownLimit struct {
 	extra time.Duration // beyond outageMargin
 }
 
-// knownLimits has the seeds of planOf that show a row of "Where gosentinel is worse" in docs/guarantees.md.
+// knownLimits has the seeds of planOf that show a row of "Where gosentinel is worse" in docs/reference/guarantees.md.
 var knownLimits = map[int]knownLimit{
 	// The margin and the extra time together are the servers' shutdown-timeout.
 	83: {"a master that stops waits for the full sync of a former master", 5 * time.Second},

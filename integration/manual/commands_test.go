@@ -26,7 +26,7 @@ var (
 
 // Pages whose commands have their own tests: in this package, in integration/cluster, in
 // integration/production and in the CLI's tests.
-var testedPages = []string{"synchronous.md", "quickstart.md", "migration.md", "security.md", "cluster.md", "cli.md", "supervisor.md", "production.md", "team.md"}
+var testedPages = []string{"quickstart.md", "migration.md", "security.md", "cluster.md", "cli.md", "files.md", "hosts.md"}
 
 // testedElsewhere matches the commands that need more than a running deployment.
 var testedElsewhere = regexp.MustCompile(strings.Join([]string{

@@ -16,7 +16,7 @@ import (
 func TestPreStopHook(t *testing.T) {
 	t.Parallel()
 	fixture.NeedsRedis(t)
-	hook := regexp.MustCompile(`gosentinel failover .*`).FindString(readGuide(t, "containers.md").block("Switch over before a Redis pod stops", "yaml"))
+	hook := regexp.MustCompile(`gosentinel failover .*`).FindString(readGuide(t, "kubernetes.md").block("Switch over before a Redis pod stops", "yaml"))
 	d := newDeployment(t, fixture.Programs)
 	first := d.hosts[0]
 	d.startServers("port 6379")

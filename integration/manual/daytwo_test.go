@@ -99,7 +99,7 @@ func (d dayTwo) requireDownAfter(hosts ...*host) {
 }
 
 func (d dayTwo) changeDownAfter() {
-	d.hosts[0].run(d.operations.block("Change a setting", "sh"))
+	d.hosts[0].run(d.operations.block("Change a setting in a self-managed group", "sh"))
 	d.requireDownAfter(d.hosts...)
 }
 

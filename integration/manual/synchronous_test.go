@@ -9,14 +9,14 @@ import (
 	"gosentinel/integration/fixture"
 )
 
-// The commands of the synchronous mode guide work in the deployment of the security guide,
+// The commands for synchronous mode work in the deployment of the security guide,
 // with an embedded and a standalone proxy.
 //
 // Rule: O-60, SY-1, SY-3, SY-8, SY-12.
 func TestSynchronousGuide(t *testing.T) {
 	t.Parallel()
 	fixture.NeedsRedis(t)
-	guide, proxyFiles := readGuide(t, "synchronous.md"), readGuide(t, "security.md").section("Connect the proxy", "conf", 2)
+	guide, proxyFiles := readGuide(t, "operations.md"), readGuide(t, "security.md").section("Connect the proxy", "conf", 2)
 	d := startSecured(t, fixture.Programs, testTimeout, proxyFiles[0])
 	first, on := d.hosts[0], guide.section("Turn the mode on", "sh", 2)
 	const login = ` redis-cli "${tls[@]}" --user app -p `
@@ -31,9 +31,9 @@ func TestSynchronousGuide(t *testing.T) {
 	const threeValid = `(?s)state\nactive\n.*valid.*valid.*valid`
 
 	for _, h := range d.hosts {
-		h.run(guide.block("Passwords and ACLs", "sh"))
+		h.run(readGuide(t, "security.md").block("Passwords and ACLs", "sh"))
 	}
-	first.write("/etc/redis/proxy.conf", strings.Replace(proxyFiles[1], "6390", standalonePort, 1), guide.block("Passwords and ACLs", "conf"))
+	first.write("/etc/redis/proxy.conf", strings.Replace(proxyFiles[1], "6390", standalonePort, 1), readGuide(t, "security.md").block("Passwords and ACLs", "conf"))
 	first.start("proxy", fixture.Programs.Ours, "proxy", first.local("/etc/redis/proxy.conf"))
 	first.until(on[0], "")
 	everywhere(threeValid)
@@ -57,7 +57,7 @@ func TestSynchronousGuide(t *testing.T) {
 	master.redis.Kill()
 	replica.redis.Kill()
 	everywhere(`(?s)state\nblocked\n.*FORCE`)
-	first.until(guide.block("Blocked failover", "sh"), "OK")
+	first.until(readGuide(t, "troubleshooting.md").block("Blocked failover", "sh"), "OK")
 	require.Same(t, first, d.newMaster(master))
 	require.NoError(t, replica.redis.Start())
 	first.until(standalone+"GET greeting", "hello")
@@ -77,7 +77,7 @@ func TestSynchronousGuide(t *testing.T) {
 func TestSynchronousFirstStart(t *testing.T) {
 	t.Parallel()
 	fixture.NeedsRedis(t)
-	guide := readGuide(t, "synchronous.md")
+	guide := readGuide(t, "operations.md")
 	listed := guide.block("First start", "conf")
 	for name, conf := range map[string]string{
 		"known-replica": listed,

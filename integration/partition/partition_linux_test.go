@@ -211,7 +211,7 @@ func holds(t *testing.T, o outcome) {
 const atOnce = 4
 
 // Every schedule, with ours, mixed and originals: the table of
-// docs/guarantees.md.
+// docs/reference/guarantees.md.
 func TestTable(t *testing.T) {
 	tier.OnRequest(t)
 	needs(t)

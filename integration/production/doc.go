@@ -1,3 +1,3 @@
-// Package production follows docs/guides/production.md on hosts that run the shipped units under
+// Package production follows docs/guides/hosts.md on hosts that run the shipped units under
 // systemd, each in its own network, mount, PID and cgroup namespaces.
 package production

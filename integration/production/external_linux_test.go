@@ -129,7 +129,7 @@ func forwardPorts(t *testing.T, gateway *netns.Host, inside []*netns.Host) {
 // startRecipe starts a server and a Sentinel on each host. The second server is the preferred replica.
 func startRecipe(t *testing.T, bed *testbed.Bed, inside []*netns.Host, gateway *netns.Host) (servers []*testbed.Redis, sentinels []*testbed.Sentinel) {
 	local := strings.NewReplacer("172.18.0.2", inside[0].IP, "172.18.0.3", inside[1].IP, "172.18.0.4", inside[2].IP, "db.example.com", gateway.IP)
-	lines := regexp.MustCompile(`#gosentinel external-.*`).FindAllString(local.Replace(read(t, "../../docs/guides/containers.md")), -1)
+	lines := regexp.MustCompile(`#gosentinel external-.*`).FindAllString(local.Replace(read(t, "../../docs/guides/kubernetes.md")), -1)
 	lines = append(lines, "protected-mode no", "sentinel monitor mymaster "+inside[0].IP+" 6379 2", "sentinel down-after-milliseconds mymaster 3000")
 	for i, h := range inside {
 		o := testbed.RedisOptions{Host: h.IP, Port: 6379, Wrapper: h.Wrapper(), Lines: []string{"protected-mode no", fmt.Sprint("replica-priority ", i+1)}}

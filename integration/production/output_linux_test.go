@@ -140,10 +140,10 @@ func TestManualShowsRealOutput(t *testing.T) {
 	s.run(s.commands("Create the group")...)
 	s.awaitReady(s.hosts[:3]...)
 	s.showState(example{"README.md", "gosentinel"}, "ready: 1 of 1")
-	s.showState(example{"docs/guides/production.md", "Check the group"}, "ready: 1 of 1")
+	s.showState(example{"docs/guides/hosts.md", "Check the group"}, "ready: 1 of 1")
 
 	s.run(s.commands("Change a setting")[0])
-	change := example{"docs/guides/production.md", "Change a setting"}
+	change := example{"docs/guides/operations.md", "Change a setting"}
 	require.NoError(t, change.compare(t, change.command(t), s.withManualAddresses(loggedStep.ReplaceAllString(s.run(change.command(t)), ""))))
 
 	s.run("echo 'maxmemory 0' >>mymaster/server.conf", apply)
@@ -165,8 +165,8 @@ func (s *site) showFlush() {
 	// The journal has a resolution of one second, so the flush must come in a later one.
 	first.run("sleep 2")
 	require.Equal(s.t, "OK\n", s.run(first.admin("6380", "FLUSHDB")))
-	journal := s.showState(example{"docs/guides/undo.md", "Find the time"}, "gosentinel restore")
-	restore, at := example{"docs/guides/undo.md", "Return the whole group"}, regexp.MustCompile(`--at \S+`)
+	journal := s.showState(example{"docs/guides/backup.md", "Find the time"}, "gosentinel restore")
+	restore, at := example{"docs/guides/backup.md", "Return the whole group"}, regexp.MustCompile(`--at \S+`)
 	command := at.ReplaceAllString(restore.command(s.t), at.FindString(journal))
 	require.NoError(s.t, restore.compare(s.t, command, s.withManualAddresses(s.prompt(command))))
 

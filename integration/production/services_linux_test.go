@@ -40,7 +40,7 @@ func startGroupWithApplication(t *testing.T) *site {
 func TestServiceCommands(t *testing.T) {
 	tier.Gate(t)
 	t.Parallel()
-	const guide = "production.md"
+	const guide = "operations.md"
 	s := startGroupWithApplication(t)
 	status := s.hosts[0].suggested(guide, "systemctl status gosentinel-server@mymaster gosentinel@mymaster")
 	require.Equal(t, 2, strings.Count(status, "active (running)"), status)

@@ -78,8 +78,10 @@ func read(t *testing.T, path string) string {
 func (s *site) commands(heading string) []string { return s.block(heading, 1) }
 
 func (s *site) block(heading string, number int) []string {
-	guides := read(s.t, "../../docs/guides/production.md") + read(s.t, "../../docs/guides/team.md") + read(s.t, "../../docs/guides/backup.md") + read(s.t, "../../docs/guides/undo.md") +
-		read(s.t, "../../docs/guides/cluster.md") + read(s.t, "../../docs/guides/sizing.md") + read(s.t, "../../docs/guides/upgrading.md")
+	var guides string
+	for _, page := range []string{"hosts", "operations", "backup", "security", "clients", "monitoring", "cluster", "sizing", "upgrading"} {
+		guides += read(s.t, "../../docs/guides/"+page+".md")
+	}
 	_, section, found := strings.Cut(guides, "\n## "+heading+"\n")
 	require.True(s.t, found, "the guides have no section %q", heading)
 	block, _, _ := strings.Cut(strings.Split(section, "```sh\n")[number], "\n```")

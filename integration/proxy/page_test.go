@@ -13,10 +13,10 @@ import (
 	"gosentinel/internal/testkit/testbed"
 )
 
-// guideACL returns the one ACL SETUSER command in the proxy guide that grants the given permission.
+// guideACL returns the one ACL SETUSER command in the clients guide that grants the given permission.
 func guideACL(t *testing.T, permission string) []string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/guides/proxy.md")
+	page, err := os.ReadFile("../../docs/guides/clients.md")
 	require.NoError(t, err)
 	rules := regexp.MustCompile(`(?m)^ {4}ACL SETUSER .* `+regexp.QuoteMeta(permission)+`( .*)?$`).FindAllString(string(page), -1)
 	require.Len(t, rules, 1, "rules with %s", permission)

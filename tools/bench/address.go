@@ -142,7 +142,7 @@ func ourCommand(program, addr string, c *testbed.Cluster) []string {
 }
 
 // haproxyFile is the configuration of HAProxy for a way. The first is that of
-// docs/guides/proxy.md, the other that of the common Helm chart for Redis with Sentinels,
+// docs/guides/clients.md, the other that of the common Helm chart for Redis with Sentinels,
 // which has the servers asked each second, and two Sentinels name the master; it closes the
 // connections to what is none any more besides.
 func haproxyFile(w way, addr string, clients int, c *testbed.Cluster) string {

@@ -13,7 +13,7 @@ import (
 
 // The reference names each directive that init writes, in the section about its file.
 func TestReferenceExplainsEveryDirective(t *testing.T) {
-	const path = "docs/reference/init-files.md"
+	const path = "docs/reference/files.md"
 	page, err := os.ReadFile("../../../" + path)
 	require.NoError(t, err)
 

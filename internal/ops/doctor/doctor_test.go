@@ -189,7 +189,7 @@ const findingRow = "(?m)^\\| `([a-z-]+)` \\| (.+\\.) \\| .+\\. \\|$"
 //
 // Rule: O-70.
 func TestPage(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/reference/findings.md")
+	page, err := os.ReadFile("../../../docs/guides/troubleshooting.md")
 	require.NoError(t, err)
 	var want, got []string
 	for _, c := range Checks {
@@ -207,7 +207,7 @@ func TestPage(t *testing.T) {
 //
 // Rule: G-9.
 func TestPageListsSentinelFindings(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/reference/findings.md")
+	page, err := os.ReadFile("../../../docs/guides/troubleshooting.md")
 	require.NoError(t, err)
 	source, err := os.ReadFile("../../../sentinel/internal/diagnose/code.go")
 	require.NoError(t, err)

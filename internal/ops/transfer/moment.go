@@ -83,7 +83,7 @@ func (g *Group) openJournal(l *localServer) (*journal.Reader, error) {
 	case g.journals[l.address].Problem != "":
 		return nil, fmt.Errorf("%s has no journal: %s", l.address, g.journals[l.address].Problem)
 	}
-	return nil, fmt.Errorf(`%s has no journal; see "Turn the journal on" in the guide "Undo a mistake"`, l.address)
+	return nil, fmt.Errorf(`%s has no journal; see "Turn the journal on" in the backup guide`, l.address)
 }
 
 // exactServers returns the servers that have reported themselves as the confirmed master at a second.

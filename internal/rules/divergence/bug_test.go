@@ -36,7 +36,7 @@ func TestUntestedVersions(t *testing.T) {
 
 // Rule: M-38.
 func TestManualListsEveryBug(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/reference/limits.md")
+	page, err := os.ReadFile("../../../docs/reference/guarantees.md")
 	require.NoError(t, err)
 	want := "| Command on the master | Servers with the bug | Affected copies of the data | How the copy differs from the master | Workaround |\n|---|---|---|---|---|\n"
 	described := map[Copy]string{LateReplica: "a lagging replica", Replay: "a replayed append-only file"}

@@ -15,7 +15,7 @@ var (
 var Tested = []replication.Version{redis62, redis70, redis88, valkey91}
 
 // Bugs are all known differences. Each needs lines in integration/outages/testdata/writes.txt that
-// show it and that avoid it, and its row in docs/reference/limits.md.
+// show it and that avoid it, and its row in docs/reference/guarantees.md.
 var Bugs = []Bug{
 	{
 		ID: "vector-update", Versions: []replication.Version{redis88}, Copies: everyCopy,

@@ -3,7 +3,7 @@ package diagnose
 // Code identifies a kind of finding. Its name is part of the product's interface, and its number is not.
 type Code uint8
 
-// docs/reference/findings.md describes each code.
+// docs/guides/troubleshooting.md describes each code.
 const (
 	CodeNotSaved Code = iota
 	CodeNoMajority

@@ -7,6 +7,6 @@
 // the rules. Three types keep state between snapshots: Log decides which findings to log, Fleet tracks the
 // proxies that cannot log in, and BadHellos remembers dropped hellos.
 //
-// To add a finding, add its Code, a rule that Snapshot.Findings calls, and a row in docs/reference/findings.md
+// To add a finding, add its Code, a rule that Snapshot.Findings calls, and a row in docs/guides/troubleshooting.md
 // and in G-9. If the rule needs a new fact, add a field here and set it in sentinel/finding_facts.go.
 package diagnose
