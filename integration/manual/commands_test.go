@@ -40,8 +40,9 @@ var testedElsewhere = regexp.MustCompile(strings.Join([]string{
 	`^redis-cli -h 10\.0\.0\.1 .*CONFIG`,           // sample output of doctor: integration/doctor_test.go
 	`SENTINEL MONITOR`,                             // sentinel.TestMonitor
 	`^gosentinel (backup|restore|import|journal) `, // integration/transfer
-	`^gosentinel apply shop$`,                      // sizing.md: integration/production
-	`^gosentinel master (add|remove) `,             // integration.TestAddAndRemoveMaster
+	`^gosentinel (init|apply) `, `^redis-cli -u `,  // integration/production
+	`sync-replicas`, `SENTINEL SYNC`, ` FORCE$`, `^gosentinel wait `, ` REPLICAOF `, // the tests in synchronous_test.go
+	`^gosentinel master (add|remove) `, // integration.TestAddAndRemoveMaster
 }, "|"))
 
 // The single commands of all other pages succeed against a healthy deployment that has
