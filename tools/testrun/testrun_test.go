@@ -21,7 +21,7 @@ func FuzzPlain(f *testing.F) {}
 func Example() {}
 func (s suite) TestMethod() {}
 func BenchmarkPlain(b *testing.B) {}
-func TestQuick(t *testing.T) { tier.Quick(t) }
+func TestQuick(t *testing.T) { tier.Quick(t); tier.NotApplicable(t, "a reason") }
 func TestNightly(t *testing.T) { tier.Nightly(t); t.Parallel() }
 func TestOnRequest(t *testing.T) { tier.OnRequest(t) }
 func TestScaled(t *testing.T) { t.Run("a", func(t *testing.T) { _ = tier.Includes(t, tier.NightlyTier) }) }

@@ -79,7 +79,8 @@ func isFirstStatement(function *ast.FuncDecl, call *ast.CallExpr) bool {
 
 func tierCalls(root ast.Node) (calls []*ast.CallExpr) {
 	for node := range ast.Preorder(root) {
-		if call, ok := node.(*ast.CallExpr); ok && tierName(call.Fun) != "" {
+		call, ok := node.(*ast.CallExpr)
+		if ok && tierName(call.Fun) != "" && tierName(call.Fun) != "NotApplicable" { // that one selects no tier
 			calls = append(calls, call)
 		}
 	}
