@@ -78,6 +78,11 @@ func TestLocalProxyThroughRoutineChanges(t *testing.T) {
 	require.Regexp(t, "(?s)WRONGPASS.*Nothing was installed", refused("gosentinel install-proxy proxy-mymaster.conf --timeout 2s"))
 	require.Equal(t, read(t, s.bed.Dir+"/mymaster/clients/proxy-mymaster.conf"), h.run("cat /etc/gosentinel/proxy-mymaster.conf"))
 
+	// The retirement of a password that a proxy still sends names the proxy's host.
+	s.run(apply + " --rotate local-proxy")
+	require.Regexp(t, "cannot log in.*"+regexp.QuoteMeta(h.IP)+`.*\nstatus 5`, s.run(apply+" --retire local-proxy 2>&1 || echo status $?"))
+	s.installProxy("mymaster")
+
 	// Only root may use this port. The next start of the service must not get a file that has failed.
 	h.Write("var/tmp/proxy-mymaster.conf", read(t, s.bed.Dir+"/mymaster/clients/proxy-mymaster.conf"), 0o600)
 	require.Contains(t, refused("gosentinel install-proxy proxy-mymaster.conf --listen 127.0.0.1:80"), "keeps its previous file")

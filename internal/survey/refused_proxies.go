@@ -76,7 +76,7 @@ func (a *Asker) refusedHosts(ctx context.Context, sentinelAddress, cluster strin
 		}
 		queries.Go(func() {
 			log, _ := a.Ask(ctx, node["address"], "ACL", "LOG", "128") // all entries, by default
-			byNode[k] = failedProxyLogins(ListOf(log))
+			byNode[k] = FailedProxyLogins(ListOf(log))
 		})
 	}
 	queries.Wait()
@@ -85,9 +85,9 @@ func (a *Asker) refusedHosts(ctx context.Context, sentinelAddress, cluster strin
 	return slices.Compact(hosts)
 }
 
-// failedProxyLogins returns the source IPs of the recent entries. It omits the node's own host, from which
+// FailedProxyLogins returns the source IPs of the recent entries. It omits the node's own host, from which
 // apply tests that a retired password fails. The other hosts' nodes show a proxy that runs there.
-func failedProxyLogins(log []Fields) (hosts []string) {
+func FailedProxyLogins(log []Fields) (hosts []string) {
 	for _, entry := range log {
 		age, err := strconv.ParseFloat(entry["age-seconds"], 64)
 		if err != nil || age > recentLoginSeconds || entry["reason"] != "auth" || entry["username"] != localProxyUser {

@@ -24,6 +24,6 @@ func TestFailedProxyLogins(t *testing.T) {
 		entry := Fields{"reason": "auth", "username": "local-proxy", "age-seconds": "1",
 			"client-info": "id=7 addr=10.0.5.1:40000 laddr=10.0.0.1:7001 fd=9"}
 		entry[c.field] = c.value
-		require.Equal(t, c.want, failedProxyLogins([]Fields{entry}), name)
+		require.Equal(t, c.want, FailedProxyLogins([]Fields{entry}), name)
 	}
 }

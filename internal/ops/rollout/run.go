@@ -92,6 +92,7 @@ var delivery = []phase{
 	{"verify", (*run).verify},
 	{"rotate passwords", (*run).rotatePasswords},
 	{"lock out hosts", (*run).lockOutHosts},
+	{"check local proxies", (*run).checkLocalProxies},
 }
 
 // Run brings the hosts of a group to the files in its directory.

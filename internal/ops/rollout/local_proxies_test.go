@@ -1,0 +1,53 @@
+package rollout
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/ops/bootstrap"
+	"gosentinel/internal/ops/hostplan"
+)
+
+// Rule: M-131.
+func TestRetirementReportsAProxyWithTheOldPassword(t *testing.T) {
+	for name, tc := range map[string]struct {
+		secret, finding string
+		isReported      bool
+	}{
+		"refused proxy":   {"local-proxy", "proxy-refused", true},
+		"another finding": {"local-proxy", "no-maxmemory", false},
+		"another secret":  {"app", "proxy-refused", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := runningSite(t)
+			s.hosts["c"].finding = tc.finding
+			require.NoError(t, s.apply("own", Options{Rotate: []string{tc.secret}}))
+			err := s.apply("own", Options{Retire: []string{tc.secret}})
+			require.Len(t, hostplan.Passwords([]byte(s.file("c", tc.secret+".pass"))), 1)
+			if !tc.isReported {
+				require.NoError(t, err)
+				return
+			}
+			require.ErrorContains(t, err, "the hosts have the new files, but a local proxy cannot log in")
+			require.ErrorContains(t, err, "Its text")
+		})
+	}
+}
+
+// Rule: M-131.
+func TestRetirementReadsTheLogsOfAClustersNodes(t *testing.T) {
+	r := runningCluster(t)
+	r.rotation = rotation{bootstrap.ProxyPassword: {hostplan.RetireOld}}
+	failLogin := func(from string) {
+		r.members[1].Host.(*nodeHost).reply.Value = []any{[]any{
+			"reason", "auth", "username", "local-proxy", "age-seconds", "1.5", "client-info", "id=1 addr=" + from + ":1 laddr=10.0.0.2:7001",
+		}}
+		require.NoError(t, r.checkLocalProxies(t.Context()))
+	}
+	failLogin("10.0.0.2")
+	require.Empty(t, r.shortfalls, "apply itself has tested the old password")
+	failLogin("10.0.0.9")
+	require.Len(t, r.shortfalls, 1)
+	require.Contains(t, r.shortfalls[0], "proxy on 10.0.0.9")
+}
