@@ -81,6 +81,7 @@ func TestLocalProxyThroughRoutineChanges(t *testing.T) {
 	// The retirement of a password that a proxy still sends names the proxy's host.
 	s.run(apply + " --rotate local-proxy")
 	require.Regexp(t, "cannot log in.*"+regexp.QuoteMeta(h.IP)+`.*\nstatus 5`, s.run(apply+" --retire local-proxy 2>&1 || echo status $?"))
+	require.Contains(t, h.script(`redis-cli -u "$(cat app-url)" SET greeting hello`), "OK", "the check must not stop that proxy")
 	s.installProxy("mymaster")
 
 	// Only root may use this port. The next start of the service must not get a file that has failed.

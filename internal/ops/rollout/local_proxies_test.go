@@ -25,12 +25,14 @@ func TestRetirementReportsAProxyWithTheOldPassword(t *testing.T) {
 			require.NoError(t, s.apply("own", Options{Rotate: []string{tc.secret}}))
 			err := s.apply("own", Options{Retire: []string{tc.secret}})
 			require.Len(t, hostplan.Passwords([]byte(s.file("c", tc.secret+".pass"))), 1)
+			require.Equal(t, tc.secret == "local-proxy", s.hosts["a"].hasClosedProxies)
+			require.False(t, s.hosts["b"].hasClosedProxies || s.hosts["c"].hasClosedProxies, "a proxy needs a majority")
 			if !tc.isReported {
 				require.NoError(t, err)
 				return
 			}
 			require.ErrorContains(t, err, "the hosts have the new files, but a local proxy cannot log in")
-			require.ErrorContains(t, err, "Its text")
+			require.ErrorContains(t, s.apply("own", Options{Retire: []string{tc.secret}}), "Its text", "a repetition checks again")
 		})
 	}
 }
