@@ -101,6 +101,17 @@ func FailedProxyLogins(log []Fields) (hosts []string) {
 	return hosts
 }
 
+// LocalProxyHosts returns the sorted source IPs of the local proxies in a reply to CLIENT LIST.
+func LocalProxyHosts(list string) (hosts []string) {
+	for line := range strings.Lines(list) {
+		if slices.Contains(strings.Fields(line), "user="+localProxyUser) {
+			hosts = append(hosts, clientIP(line, "addr").String())
+		}
+	}
+	slices.Sort(hosts)
+	return slices.Compact(hosts)
+}
+
 // clientIP returns the zero value if a line of CLIENT LIST has no IP in that field.
 func clientIP(line, field string) netip.Addr {
 	_, rest, _ := strings.Cut(line, " "+field+"=")

@@ -2,6 +2,8 @@ package rollout
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"time"
 
 	"gosentinel/internal/base/plural"
@@ -24,56 +26,83 @@ func (r *run) checkLocalProxies(ctx context.Context) error {
 		return nil
 	}
 	r.Print("Watching for local proxies that still send the old password")
-	refusal, err := r.provokeRefusal(ctx)
-	if err != nil {
-		r.warn("cannot check the local proxies: " + err.Error()) // the retirement itself is complete
-	}
-	if refusal != "" {
-		r.shortfalls = append(r.shortfalls, "a local proxy cannot log in, so its applications will fail at the next failover. "+refusal)
-	}
-	return context.Cause(ctx)
-}
-
-// provokeRefusal makes a group's proxies log in again, and gives all of them time for that.
-func (r *run) provokeRefusal(ctx context.Context) (string, error) {
-	// A proxy that one Sentinel rejects keeps its lease only if the others are a majority.
-	if r.dir.Shards == nil && len(r.members) >= 3 {
-		_, err := r.members[0].Ask([]Command{{Words: []string{"CLIENT", "KILL", "USER", secretList(bootstrap.ProxyPassword)}}})
-		if err != nil {
-			return "", err
-		}
-	}
+	reconnectErr := r.reconnectProxies()
 	select {
 	case <-ctx.Done():
-		return "", nil
+		return context.Cause(ctx)
 	case <-time.After(min(r.Timeout, proxyLoginTime)):
-		return r.proxyRefusal()
 	}
+	refusal, err := r.proxyRefusal()
+	if refusal != "" {
+		r.shortfalls = append(r.shortfalls, "a local proxy cannot log in, so its applications can fail at the next failover or restart. "+refusal)
+		return nil
+	}
+	err = errors.Join(reconnectErr, err)
+	if err != nil {
+		r.warn("cannot check all local proxies: " + err.Error()) // the retirement itself is complete
+	}
+	return nil
+}
+
+// reconnectProxies makes a group's proxies log in to one Sentinel again. A proxy that this Sentinel rejects keeps
+// its lease only if it is connected to all the others, and those are a majority.
+func (r *run) reconnectProxies() error {
+	if r.dir.Shards != nil || len(r.members) < 3 {
+		return nil
+	}
+	var first []string
+	for k, m := range r.members {
+		list, err := askOne(m, Command{Words: []string{"CLIENT", "LIST"}})
+		if err != nil {
+			return err
+		}
+		hosts := survey.LocalProxyHosts(list.text())
+		if k == 0 {
+			first = hosts
+		}
+		if !slices.Equal(hosts, first) {
+			return errors.New("not every proxy is connected to every Sentinel")
+		}
+	}
+	_, err := askOne(r.members[0], Command{Words: []string{"CLIENT", "KILL", "USER", secretList(bootstrap.ProxyPassword)}})
+	return err
 }
 
 // proxyRefusal describes a local proxy that cannot log in, with the remedy, or returns "".
 func (r *run) proxyRefusal() (string, error) {
 	// A cluster's proxies never contact a Sentinel, so only the nodes know of them.
 	for _, node := range r.sites() {
-		replies, err := node.host.Ask([]Command{node.command("ACL", "LOG", "128")})
+		log, err := askOne(node.host, node.command("ACL", "LOG", "128"))
 		if err != nil {
 			return "", err
 		}
-		hosts := survey.FailedProxyLogins(survey.ListOf(replies[0].Value))
+		hosts := survey.FailedProxyLogins(survey.ListOf(log.Value))
 		if hosts != nil {
 			return "The nodes refuse the proxy on " + plural.Abridge(hosts) + ", and possibly on others. Install the current clients/proxy-" + r.dir.Name + ".conf there", nil
 		}
 	}
 	for _, m := range r.members {
-		replies, err := m.Ask([]Command{{Words: []string{"SENTINEL", "FINDINGS"}}})
+		findings, err := askOne(m, Command{Words: []string{"SENTINEL", "FINDINGS"}})
 		if err != nil {
 			return "", err
 		}
-		for _, finding := range survey.ListOf(replies[0].Value) {
+		for _, finding := range survey.ListOf(findings.Value) {
 			if finding["code"] == "proxy-refused" {
 				return finding["text"], nil
 			}
 		}
 	}
 	return "", nil
+}
+
+// askOne returns an error reply as an error.
+func askOne(h Host, command Command) (Reply, error) {
+	replies, err := h.Ask([]Command{command})
+	if err != nil {
+		return Reply{}, err
+	}
+	if replies[0].Error != "" {
+		return Reply{}, errors.New(replies[0].Error)
+	}
+	return replies[0], nil
 }

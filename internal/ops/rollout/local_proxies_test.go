@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -52,4 +53,20 @@ func TestRetirementReadsTheLogsOfAClustersNodes(t *testing.T) {
 	failLogin("10.0.0.9")
 	require.Len(t, r.shortfalls, 1)
 	require.Contains(t, r.shortfalls[0], "proxy on 10.0.0.9")
+}
+
+// Rule: M-131.
+func TestRetirementKeepsTheMajorityOfAProxyThatLacksASentinel(t *testing.T) {
+	s := runningSite(t)
+	s.hosts["a"].proxyClients = "id=2 addr=10.0.0.9:1 user=local-proxy\n"
+	s.hosts["b"].proxyClients = "id=3 addr=10.0.0.9:2 user=local-proxy\n"
+	require.NoError(t, s.apply("own", Options{Rotate: []string{"local-proxy"}}))
+	retire := Options{Retire: []string{"local-proxy"}}
+	require.NoError(t, s.apply("own", retire))
+	require.False(t, s.hosts["a"].hasClosedProxies)
+	require.Contains(t, fmt.Sprint(s.output), "not every proxy is connected")
+
+	s.hosts["c"].proxyClients = "id=4 addr=10.0.0.9:3 user=local-proxy\n"
+	require.NoError(t, s.apply("own", retire))
+	require.True(t, s.hosts["a"].hasClosedProxies)
 }
