@@ -19,7 +19,7 @@ func StartChromium(ip string) (browser context.Context, stop func(), err error) 
 	if err != nil {
 		return nil, nil, err
 	}
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.WindowSize(1200, 800), chromedp.WSURLReadTimeout(time.Minute),
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.WindowSize(1200, 800), chromedp.StartTimeout(2*time.Minute),
 		chromedp.Flag("disable-gpu", true), chromedp.Flag("disable-software-rasterizer", true),
 		chromedp.Flag("host-resolver-rules", "MAP "+remoteHost+" "+ip+", MAP * ~NOTFOUND, EXCLUDE "+ip))
 	if os.Geteuid() == 0 {
