@@ -54,7 +54,8 @@ func TestNavigationWithManyMasters(t *testing.T) {
 
 	// A tab works a second time, and another master opens at its top.
 	for range 2 {
-		b.do(chromedp.Click(chromedp.CSS(`.tabs a[href$="/explain"]`)))
+		// A late reply can move the tab, and a click at its former coordinates would miss it.
+		b.until(`scrollTo(0, 0), document.querySelector('.tabs a[href$="/explain"]').click(), true`)
 		b.until(`scrollY > 300`)
 		b.reveals("#explain")
 	}
