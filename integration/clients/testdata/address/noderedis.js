@@ -39,7 +39,9 @@ const jobs = {
   script: (redis) => redis.bump(prefix + "scripted"),
   pipeline: async (redis) => { // what is asked for in one go is sent in one go
     const all = Array.from({ length: 16 }, () => redis.incr(prefix + "hurried"));
-    return (await Promise.all(all)).pop();
+    const results = await Promise.all(all);
+    // A Sentinel client repeats each command on its own after a closed connection, which can change their order.
+    return url ? results.pop() : Math.max(...results);
   },
   push: async (redis, last) => (await redis.rPush(prefix + "jobs", String(last + 1))) && last + 1,
   pop: async (redis) => (await redis.blPop(prefix + "jobs", 0)).element,
