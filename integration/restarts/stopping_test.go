@@ -91,8 +91,11 @@ func startPair(t *testing.T, syncReplicas string) (master, replica *stored) {
 		slices.Reverse(pair)
 	}
 	for _, port := range ports {
-		_, err := testbed.Do(fmt.Sprint("127.0.0.1:", port), "", "SENTINEL", "SET", name, "gosentinel-sync-replicas", syncReplicas)
-		require.NoError(t, err)
+		// A Sentinel refuses synchronous mode until it has seen the replica.
+		fixture.Until(t, patience, func() error {
+			_, err := testbed.Do(fmt.Sprint("127.0.0.1:", port), "", "SENTINEL", "SET", name, "gosentinel-sync-replicas", syncReplicas)
+			return err
+		})
 	}
 	return pair[0], pair[1]
 }
