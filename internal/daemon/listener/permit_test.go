@@ -47,14 +47,14 @@ func TestHistoryIsAskedOfTheMemory(t *testing.T) {
 }
 
 type reloadUsers struct {
-	from  *acl.Users
+	from  atomic.Pointer[acl.Users]
 	names []string
 }
 
 func (*reloadUsers) Check() error { return nil }
 
 func (r *reloadUsers) Reload(adopt func(*acl.Users, []string)) error {
-	adopt(r.from, r.names)
+	adopt(r.from.Load(), r.names)
 	return nil
 }
 
@@ -70,11 +70,12 @@ func TestReloadRevokesAdmittedRequests(t *testing.T) {
 		var revoked atomic.Bool
 		release, err := w.s.Admit(Caller{User: "viewer", Password: "pw", Named: true}, func() { revoked.Store(true) }, []string{"psubscribe", "*"})
 		require.NoError(t, err)
-		file.from = acl.New(w.s.o.Table, false)
+		users := acl.New(w.s.o.Table, false)
 		if rules != "" {
-			_, err = file.from.SetUser("viewer", strings.Fields(rules))
+			_, err = users.SetUser("viewer", strings.Fields(rules))
 			require.NoError(t, err)
 		}
+		file.from.Store(users)
 		c.ask("SENTINEL RELOAD", "+OK\r\n")
 		require.Equal(t, ends, revoked.Load(), rules)
 		release()

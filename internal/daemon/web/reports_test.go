@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,7 +22,7 @@ import (
 type fakePeers struct {
 	mu      sync.Mutex
 	reports map[string][]status.Report // by address; the peer "hung" never replies
-	queries int
+	queries atomic.Int32
 }
 
 func (p *fakePeers) Addresses(_ context.Context, master string) (map[string]string, error) {
@@ -38,7 +39,7 @@ func (p *fakePeers) History(ctx context.Context, address, _ string, _ int) ([]st
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.queries++
+	p.queries.Add(1)
 	if p.reports[address] == nil {
 		return nil, errors.New("connection refused")
 	}
@@ -83,7 +84,7 @@ func (b *bed) listReports(query string) (entries []string) {
 func TestMergedReportsPreferTheLeader(t *testing.T) {
 	withPeers(t, func(t *testing.T, b *bed, peers *fakePeers) {
 		require.Equal(t, []string{"9000-own "}, b.listReports(""))
-		require.Zero(t, peers.queries)
+		require.Zero(t, peers.queries.Load())
 
 		start, merged := time.Now(), []string{"2000-leader leader", "1000-leader leader true"}
 		require.Equal(t, merged, b.listReports("&peers=yes"))
@@ -91,12 +92,13 @@ func TestMergedReportsPreferTheLeader(t *testing.T) {
 		require.Equal(t, merged[1:], b.listReports("&peers=yes&result=confirmed"))
 		require.Empty(t, b.listReports("&peers=yes&since=1970-01-01T00:00:08.000Z"), "the late report is no failover")
 		require.Equal(t, peerWait, time.Since(start), "a hung peer")
-		require.Equal(t, 1, peers.queries, "requests share a query")
+		require.EqualValues(t, 1, peers.queries.Load(), "requests share a query")
 
 		time.Sleep(peerTimeout)
+		synctest.Wait()
 		peers.reports = nil
 		require.Equal(t, merged, b.listReports("&peers=yes"), "the leader has stopped")
-		require.Equal(t, 2, peers.queries)
+		require.EqualValues(t, 2, peers.queries.Load())
 		require.Equal(t, http.StatusOK, b.get("/api/v1/reports/2000-leader").StatusCode)
 		require.Equal(t, http.StatusBadRequest, b.get("/api/v1/reports?peers=yes").StatusCode)
 	})
@@ -105,6 +107,7 @@ func TestMergedReportsPreferTheLeader(t *testing.T) {
 // Rule: O-37a.
 func TestUnfinishedReportOfAPeerDoesNotHideTheOutcome(t *testing.T) {
 	withPeers(t, func(t *testing.T, b *bed, peers *fakePeers) {
+		synctest.Wait()
 		peers.reports["leader"][1].Result = "unfinished"
 		require.Equal(t, []string{"9000-own 10.0.0.9:26379"}, b.listReports("&peers=yes&limit=1"))
 	})
@@ -129,6 +132,6 @@ func TestReportsOfPeersNeedTheHistoryPermission(t *testing.T) {
 		for _, path := range []string{"?master=mm&peers=yes", "/2000-leader"} {
 			require.Equal(t, http.StatusForbidden, b.get("/api/v1/reports"+path).StatusCode)
 		}
-		require.Zero(t, peers.queries)
+		require.Zero(t, peers.queries.Load())
 	})
 }
