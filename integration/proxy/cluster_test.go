@@ -147,6 +147,11 @@ func TestClusterSwitchoverAfterAStall(t *testing.T) {
 // Rule: P-75.
 func TestClusterSwitchoverDuringSlowCommands(t *testing.T) {
 	tier.Gate(t)
+	fixture.NeedsRedis(t)
+	if fixture.Programs.Release.Before(7, 0) {
+		// The demoted node buffers tens of megabytes of replication while it is paused, and then copies that buffer for each command.
+		tier.NotApplicable(t, "Redis 6.2 itself can hang for longer than cluster-node-timeout")
+	}
 	nodes, d := sharded(t, "cluster-node-timeout 15000", "enable-debug-command yes")
 	g, counters, setter := busyCluster(t, d)
 	g.goesOn(10)
