@@ -1,10 +1,8 @@
 package sentinel
 
 import (
-	"cmp"
 	"time"
 
-	"gosentinel/conf"
 	"gosentinel/internal/wire/escape"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel/internal/failovertext"
@@ -76,43 +74,20 @@ func (c *Core) showInstances(in Request, writeRows func(printer, *master)) {
 	}
 }
 
-// commonFields starts a row with the fields that masters, replicas and peers share. Names and order are those of Redis
-// Sentinel, because clients parse them.
-func (t printer) commonFields(i *instance) {
-	l, now, c := i.link, t.at, t.c
-	t.StartRow()
-	t.Str("name", i.name)
-	t.Str("ip", i.addr.Shown(c.announceHostnames))
-	t.Int("port", int64(i.addr.Port))
-	t.Str("runid", i.runID)
-	var flags [128]byte
-	t.Bytes("flags", t.appendFlags(flags[:0], i))
-	t.Int("link-pending-commands", int64(l.cmd.pending.len()+l.pub.pending.len()))
-	t.Int("link-refcount", int64(len(l.users)))
-	if i.kind == kindMaster && i.of.failover.state != stateNone {
-		t.Str("failover-state", i.of.failover.state.String())
+// commonFields gathers the fields that masters, replicas and peers share.
+func (t printer) commonFields(i *instance) replies.Instance {
+	l, m, now := i.link, i.of, t.at
+	return replies.Instance{
+		Name: i.name, Host: i.addr.Shown(t.c.announceHostnames), Port: i.addr.Port, RunID: i.runID, Flags: t.flags(i),
+		PendingCommands: l.cmd.pending.len() + l.pub.pending.len(), LinkUsers: len(l.users), DownAfter: m.options.DownAfter,
+		IsPingPending: l.isPingPending, PingPendingFor: now - l.pendingSince, SinceOKReply: now - l.lastOK, SinceReply: now - l.lastReply,
+		SDownFor: now - i.sdownSince, ODownFor: now - m.odownSince, FailoverState: m.failover.state.String(),
 	}
-	unanswered := time.Duration(0)
-	if l.isPingPending {
-		unanswered = now - l.pendingSince
-	}
-	t.Int("last-ping-sent", ms(unanswered))
-	t.Int("last-ok-ping-reply", ms(now-l.lastOK))
-	t.Int("last-ping-reply", ms(now-l.lastReply))
-	if i.sdown {
-		t.Int("s-down-time", ms(now-i.sdownSince))
-	}
-	if i.kind == kindMaster && i.of.odown {
-		t.Int("o-down-time", ms(now-i.of.odownSince))
-	}
-	t.Int("down-after-milliseconds", ms(i.of.options.DownAfter))
 }
 
-// infoFields writes the fields that come from INFO, which only masters and replicas have.
-func (t printer) infoFields(i *instance) {
-	t.Int("info-refresh", i.infoAge(t.at))
-	t.Str("role-reported", shownRole(i.role))
-	t.Int("role-reported-time", ms(t.at-i.roleSince))
+// serverFields gathers the fields that masters and replicas share.
+func (t printer) serverFields(i *instance) replies.Server {
+	return replies.Server{Instance: t.commonFields(i), InfoAgeMS: i.infoAge(t.at), Role: shownRole(i.role), RoleFor: t.at - i.roleSince}
 }
 
 // infoAge is the age of the last INFO in milliseconds, 0 if there was none.
@@ -124,82 +99,43 @@ func (i *instance) infoAge(now time.Duration) int64 {
 }
 
 func (t printer) master(m *master) {
-	t.commonFields(&m.instance)
-	t.infoFields(&m.instance)
-	t.Epoch("config-epoch", m.configEpoch)
-	t.Int("num-slaves", int64(len(m.listedReplicas(t.at))))
-	t.Int("num-other-sentinels", int64(len(m.listedPeers(t.at))))
-	all := conf.AllOptions()
-	for i := range all {
-		if o := &all[i]; o.Shown {
-			t.Option(o, &m.options)
-		}
+	row := replies.Master{
+		Server: t.serverFields(&m.instance), ConfigEpoch: m.configEpoch, Options: &m.options,
+		Replicas: len(m.listedReplicas(t.at)), Peers: len(m.listedPeers(t.at)),
 	}
+	row.StartRow(t.Table)
 	t.journalField(&m.instance)
 	t.failback(m)
 	t.EndRow()
 }
 
 func (t printer) replica(r *replica) {
-	t.commonFields(&r.instance)
-	t.infoFields(&r.instance)
-	t.Int("master-link-down-time", ms(r.info.LinkDown))
-	status := "err"
-	if r.info.LinkUp {
-		status = "ok"
-	}
-	t.Str("master-link-status", status)
-	t.Str("master-host", cmp.Or(r.info.MasterHost, "?"))
-	t.Int("master-port", int64(r.info.MasterPort))
-	t.Int("slave-priority", int64(r.info.Priority))
-	t.Int("slave-repl-offset", r.info.Offset)
-	t.Str("replica-announced", "1")
+	row := replies.Replica{Server: t.serverFields(&r.instance), Info: &r.info}
+	row.StartRow(t.Table)
 	t.journalField(&r.instance)
 	t.EndRow()
 }
 
 func (t printer) peer(p *peer) {
-	t.commonFields(&p.instance)
-	t.Int("last-hello-message", ms(t.at-p.helloReceivedAt))
-	leader, epoch := p.voteAt(t.c, t.at)
-	t.Str("voted-leader", cmp.Or(string(leader), "?"))
-	t.Epoch("voted-leader-epoch", epoch)
-	t.EndRow()
+	row := replies.Peer{Instance: t.commonFields(&p.instance), SinceHello: t.at - p.helloReceivedAt}
+	row.Leader, row.LeaderEpoch = p.voteAt(t.c, t.at)
+	row.WriteRow(t.Table)
 }
 
-// appendFlags appends the comma-separated flags of i, in Redis Sentinel's order.
-//
-// Rule: K-2.1.
-func (t printer) appendFlags(out []byte, i *instance) []byte {
-	add := func(set bool, flag string) {
-		if !set {
-			return
-		}
-		if len(out) > 0 {
-			out = append(out, ',')
-		}
-		out = append(out, flag...)
+// flags gathers the state of i that the field flags shows.
+func (t printer) flags(i *instance) replies.Flags {
+	f := replies.Flags{Kind: i.kind.String(), IsSDown: i.sdown, IsDisconnected: i.disconnected(), IsKillSent: i.killSent}
+	switch m, r := i.of, i.replica; {
+	case i.kind == kindMaster:
+		f.IsODown, f.HasRebooted = m.odown, m.rebooted
+		f.IsFailingOver, f.IsManual, f.IsCoordinated = m.failover.state != stateNone, m.failover.kind.IsManual(), m.failover.kind.Coordinates()
+	case r != nil:
+		f.IsPromoted = r.promoted
+		f.IsReconfSent, f.IsReconfInProgress, f.IsReconfDone = r.reconf == reconfSent, r.reconf == reconfInProgress, r.reconf == reconfDone
+	case i.peer != nil:
+		f.ReportsMasterDown = i.peer.reportsDownAt(t.c, t.at)
 	}
-	m, r := i.of, i.replica
-	isMaster := i.kind == kindMaster
-	add(i.sdown, "s_down")
-	add(isMaster && m.odown, "o_down")
-	add(true, i.kind.String())
-	add(i.disconnected(), "disconnected")
-	add(i.peer != nil && i.peer.reportsDownAt(t.c, t.at), "master_down")
-	add(isMaster && m.failover.state != stateNone, "failover_in_progress")
-	if r != nil {
-		add(r.promoted, "promoted")
-		add(r.reconf == reconfSent, "reconf_sent")
-		add(r.reconf == reconfInProgress, "reconf_inprog")
-		add(r.reconf == reconfDone, "reconf_done")
-	}
-	forced := isMaster && m.failover.state != stateNone && m.failover.kind.IsManual()
-	add(forced, "force_failover")
-	add(forced && m.failover.kind.Coordinates(), "coordinated_failover")
-	add(i.killSent, "script_kill_sent")
-	add(isMaster && m.rebooted, "master_reboot")
-	return out
+	return f
 }
 
 // showMasterAddr handles SENTINEL GET-MASTER-ADDR-BY-NAME when the listener cannot serve it from the View. During a

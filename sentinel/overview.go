@@ -8,6 +8,7 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/internal/replies"
 	"gosentinel/sentinel/status"
 )
 
@@ -49,7 +50,7 @@ func (c *Core) overview(m *master) status.Overview {
 		Needed: quorum.Need(m.voters(), m.options.Quorum), Quorum: m.options.Quorum,
 		LastPongMS: ms(c.now.Mono - m.link.lastOK), SwitchedAt: m.switched.wall, Maintenance: c.inMaintenance(m),
 		MaintenanceIneffective: c.inMaintenance(m) && !c.maintenanceEffective(m),
-		SDown:                  m.sdown, ODown: m.odown, Failing: m.failover.state != stateNone, OKSentinels: 1, LeaderEpoch: uint64(m.ballot.Epoch),
+		SDown:                  m.sdown, ODown: m.odown, Failing: m.failover.state != stateNone, LeaderEpoch: uint64(m.ballot.Epoch),
 		DownAfterMS: ms(m.options.DownAfter), TimeoutMS: ms(m.options.FailoverTimeout), ParallelSyncs: m.options.ParallelSyncs,
 		RTTMicros: m.link.rtt.Microseconds(), Addr: m.announcedAddr().WithAlias(""), Voters: m.voters(),
 	}
@@ -79,11 +80,7 @@ func (c *Core) overview(m *master) status.Overview {
 			}
 		}
 	}
-	for _, p := range m.peers {
-		if !p.sdown {
-			o.OKSentinels++
-		}
-	}
+	o.OKSentinels = 1 + m.countPeersThat(func(p *peer) bool { return !p.sdown })
 	reply := c.quorumReply(m)
 	o.Quorate, o.QuorateOK = reply.Str, reply.Kind != resp.Error
 	service := c.serviceFacts(m, o.Ready)
@@ -142,16 +139,11 @@ func (c *Core) Detail(name string) (status.Detail, bool) {
 		return status.Detail{}, false
 	}
 	d := status.Detail{
-		Overview: c.overview(m), Options: map[string]string{}, Proxies: c.proxyDetails(m),
+		Overview: c.overview(m), Options: replies.Options(&m.options), Proxies: c.proxyDetails(m),
 		ReplicaList: make([]status.ReplicaDetail, 0, len(m.replicas)), SentinelList: make([]status.PeerDetail, 0, len(m.peers)),
 	}
 	if m.failover.state != stateNone {
 		d.FailoverState = m.failover.state.String()
-	}
-	for _, o := range conf.AllOptions() {
-		if o.Shown || o.Name == "down-after-milliseconds" { // not Shown only because every instance's row has it
-			d.Options[o.Name] = string(o.Append(nil, &m.options))
-		}
 	}
 	if m.shard == nil {
 		d.Options[conf.SyncReplicasOption] = itoa(m.options.SyncReplicas)
@@ -203,7 +195,7 @@ func (c *Core) peerDetail(p *peer) status.PeerDetail {
 		PongAgeMS: ms(c.now.Mono - p.link.lastOK), HelloAgeMS: ms(c.now.Mono - p.helloReceivedAt), SaysDown: p.reportsDown(c), Counts: p.countsAsVoter(),
 	}
 	x.Reachability = c.reachability(&p.instance)
-	x.Flags = string(c.printer().appendFlags(nil, &p.instance))
+	x.Flags = string(c.printer().flags(&p.instance).Append(nil))
 	leader, epoch := p.voteAt(c, c.now.Mono)
 	x.Vote, x.VoteEpoch = string(leader), uint64(epoch)
 	return x
