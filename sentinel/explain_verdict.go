@@ -136,14 +136,10 @@ func (c *Core) readiness(m *master) diagnose.Readiness {
 }
 
 // countDownReports counts the Sentinels that report m down, including this one.
-func (c *Core) countDownReports(m *master) (n int) {
+func (c *Core) countDownReports(m *master) int {
+	n := m.countPeersThat(func(p *peer) bool { return p.reportsDown(c) })
 	if m.sdown {
 		n++
-	}
-	for _, p := range m.peers {
-		if p.reportsDown(c) {
-			n++
-		}
 	}
 	return n
 }

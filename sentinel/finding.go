@@ -1,13 +1,13 @@
 package sentinel
 
 import (
-	"fmt"
 	"time"
 
 	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/internal/replies"
 	"gosentinel/sentinel/status"
 )
 
@@ -81,13 +81,8 @@ func (c *Core) publicProblems(found diagnose.List) status.Problems {
 
 // upstreamVoters counts the voting peers that are not known to run gosentinel. They are treated as Redis Sentinel, which
 // lacks gosentinel's safeguards.
-func (m *master) upstreamVoters() (n int) {
-	for _, p := range m.peers {
-		if p.countsAsVoter() && !p.link.isGosentinel {
-			n++
-		}
-	}
-	return n
+func (m *master) upstreamVoters() int {
+	return m.countPeersThat(func(p *peer) bool { return p.countsAsVoter() && !p.link.isGosentinel })
 }
 
 // hasEligibleReplica reports whether any replica of m could be promoted now.
@@ -133,33 +128,11 @@ func (c *Core) showFindings(in Request) {
 
 // finding writes one row of SENTINEL FINDINGS.
 func (t printer) finding(f diagnose.Finding, since time.Duration) {
-	public := t.c.publicFinding(f)
-	instance := ""
-	switch {
-	case f.ProxyPort != 0:
-		instance = "proxy " + public.Address + " " + f.ProxyHost + " " + itoa(f.ProxyPort)
-	case public.Address != "":
-		instance = t.c.describeSubject(f.Subject)
+	var master diagnose.Subject
+	if m := t.c.byName[f.Subject.Master]; m != nil {
+		master = t.c.subject(&m.instance)
 	}
-	t.StartRow()
-	t.Str("code", public.Code)
-	t.Str("level", public.Level)
-	t.Str("master", public.Master)
-	t.Str("instance", instance)
-	t.Int("since-ms", ms(since))
-	t.Str("text", public.Text)
-	t.Str("server", public.Server)
-	t.Str("step", public.Step)
-	t.EndRow()
-}
-
-// describeSubject formats a replica or a peer as instance.describe does.
-func (c *Core) describeSubject(s diagnose.Subject) string {
-	k, m := kindReplica, c.byName[s.Master]
-	if s.Role == diagnose.RolePeer {
-		k = kindPeer
-	}
-	return fmt.Sprintf("%s %s %s %d @ %s %s %d", k, s.Name, s.Host, s.Port, m.name, m.addr.Shown(c.announceHostnames), m.addr.Port)
+	replies.WriteFinding(t.Table, t.c.publicFinding(f), f.Instance(master), since)
 }
 
 // noteBadHello records a rejected hello, which becomes a finding of the master that it names.

@@ -78,6 +78,23 @@ func (f *Finding) Public() status.Finding {
 	return public
 }
 
+// Instance describes the replica, peer or embedded proxy that the finding is about as event payloads do, or returns "".
+// master is the one under which a replica or peer is monitored.
+//
+// Rule: B-903.
+func (f *Finding) Instance(master Subject) string {
+	s, kind := f.Subject, "slave"
+	switch {
+	case f.ProxyPort != 0:
+		return fmt.Sprintf("proxy %s %s %d", replication.Join(f.ProxyHost, f.ProxyPort), f.ProxyHost, f.ProxyPort)
+	case s.Role == RolePeer:
+		kind = "sentinel"
+	case s.Role != RoleReplica:
+		return ""
+	}
+	return fmt.Sprintf("%s %s %s %d @ %s %s %d", kind, s.Name, s.Host, s.Port, master.Master, master.Host, master.Port)
+}
+
 // List has findings in the order in which they are reported.
 type List []Finding
 
