@@ -53,16 +53,9 @@ func (c *Core) monitorCommand(in Request) {
 		c.replyError(in.ID, rejected.String())
 		return
 	}
-	addr, ok := c.monitorAddress(host)
-	switch {
-	case !ok:
-		c.replyError(in.ID, cmdargs.InvalidAddress)
-		return
-	case port < 0 || port > 65535:
-		c.replyError(in.ID, cmdargs.PortOutOfRange)
-		return
-	case !conf.ValidMasterName(name) || !conf.FitsHello(name):
-		c.replyError(in.ID, cmdargs.InvalidName)
+	addr, isHostValid := c.monitorAddress(host)
+	if rejected := cmdargs.CheckMonitor(name, isHostValid, port); rejected != nil {
+		c.replyError(in.ID, rejected.String())
 		return
 	}
 	p := &pendingMonitor{
@@ -175,27 +168,21 @@ func (c *Core) flushConfigCommand(in Request) {
 }
 
 // isMasterDownCommand handles SENTINEL IS-MASTER-DOWN-BY-ADDR, with which a peer requests this Sentinel's opinion of a master
-// and, if it sends a run ID instead of "*", its vote. An invalid run ID is treated as "*", so it gets no vote. For an
-// unknown address, the reply is "not down, no vote".
+// and, if it sends a run ID instead of "*", its vote. For an unknown address, the reply is "not down, no vote".
 //
 // Rule: K-2.3, K-10.
 func (c *Core) isMasterDownCommand(in Request) {
-	port, validPort := resp.ParseInt(in.Args[3])
-	epoch, validEpoch := resp.ParseInt(in.Args[4])
-	if !validPort || !validEpoch {
+	args, ok := cmdargs.ParseIsMasterDown(in.Args[3:])
+	if !ok {
 		c.replyError(in.ID, textNotNumber)
 		return
 	}
-	candidate := string(in.Args[5])
-	if !conf.ValidRunID(candidate) {
-		candidate = "*"
-	}
-	m := c.findMasterByAddr(string(in.Args[2]), port)
+	m := c.findMasterByAddr(string(in.Args[2]), args.Port)
 	if m == nil {
 		c.reply(in.ID, resp.List(resp.Int(0), resp.Str("*"), resp.Int(0)))
 		return
 	}
-	c.handleIsMasterDown(m, in, epoch, candidate)
+	c.handleIsMasterDown(m, in, args.Epoch, args.Candidate)
 }
 
 // findMasterByAddr returns the master at an address, or nil. It uses only cached IPs, because a vote must not wait for DNS.

@@ -17,7 +17,7 @@ const (
 	DuplicateName  = "ERR Duplicate master name."
 )
 
-// ParseMonitor parses the numbers of SENTINEL MONITOR. The caller checks the range of the port,
+// ParseMonitor parses the numbers of SENTINEL MONITOR. CheckMonitor checks the range of the port,
 // because an invalid address is reported first.
 //
 // Rule: K-2.8.
@@ -33,4 +33,19 @@ func ParseMonitor(portArg, quorumArg []byte) (port int64, quorum int, rejected r
 		return 0, 0, refusal.Quoted(QuorumTooLow)
 	}
 	return port, int(size), nil
+}
+
+// CheckMonitor returns why the name or the address of SENTINEL MONITOR is rejected, or nil.
+//
+// Rule: K-2.8.
+func CheckMonitor(name string, isHostValid bool, port int64) refusal.Reason {
+	switch {
+	case !isHostValid:
+		return refusal.Quoted(InvalidAddress)
+	case port < 0 || port > 65535:
+		return refusal.Quoted(PortOutOfRange)
+	case !conf.ValidMasterName(name) || !conf.FitsHello(name):
+		return refusal.Quoted(InvalidName)
+	}
+	return nil
 }

@@ -18,6 +18,13 @@ type Option struct {
 	Args  []string
 }
 
+// maxOptions limits the options of one SENTINEL SET, because each causes an event and the step blocks all other
+// work. It far exceeds the number of distinct options.
+const maxOptions = 2 * conf.MaxRenames
+
+// HasTooManyOptions reports whether args has more words than maxOptions options with two values each.
+func HasTooManyOptions(args [][]byte) bool { return len(args) > 3*maxOptions }
+
 // FirstOption parses the option at the start of args.
 func FirstOption(args [][]byte) Option {
 	o := Option{Typed: string(args[0])}
