@@ -12,6 +12,7 @@ import (
 	"gosentinel/sentinel/internal/hello"
 	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/internal/replies"
+	"gosentinel/sentinel/internal/supervised"
 	"gosentinel/sentinel/status"
 )
 
@@ -153,41 +154,11 @@ func (c *Core) registerServer(m *master, addr replication.Addr, runID string) (m
 	if i.connected() && !i.infoPoll.isAwaited && c.now.Mono-i.infoQueriedAt >= registerInfoInterval {
 		c.requestInfoNow(i)
 	}
-	reason := c.whyPending(i, runID)
-	switch {
-	case reason != nil:
-		return membership.Pending, reason
-	case i == m.announcedInstance():
-		return membership.Master, nil
-	case m.sync.record.HasProcess(runID):
-		return membership.Member, nil
-	}
-	return membership.Replica, nil
-}
-
-// whyPending returns why a monitored server does not count yet as the master or as an in-sync replica, or nil. A
-// supervisor reports readiness only for a server that counts.
-//
-// Rule: M-2.
-func (c *Core) whyPending(i *instance, runID string) refusal.Reason {
-	m, in := i.of, &i.info
-	isMaster := i == m.announcedInstance()
-	inSync := in.Role == replication.Replica && in.LinkUp && in.ReplID == m.announcedInstance().info.ReplID
-	switch {
-	case !i.reportedOnThisConnection() || i.runID != runID:
-		return refusal.PendingUnreached
-	case in.Loading:
-		return refusal.PendingLoading
-	case membership.Unassigned(in):
-		return refusal.PendingUnassigned
-	case i.sdown || isMaster && in.Role != replication.Master:
-		return refusal.PendingDown
-	case !isMaster && !inSync:
-		return refusal.PendingOutOfSync
-	case m.wantsSync() && c.mayJoin(i) && !m.sync.record.HasProcess(runID):
-		return refusal.PendingNotMember
-	}
-	return nil
+	return supervised.Registrant{
+		IsReached: i.reportedOnThisConnection() && i.runID == runID, IsDown: i.sdown, Info: &i.info,
+		IsMaster: i == m.announcedInstance(), MasterReplID: m.announcedInstance().info.ReplID,
+		IsMember: m.sync.record.HasProcess(runID), ShouldBeMember: m.wantsSync() && c.mayJoin(i),
+	}.Role()
 }
 
 // admitApplicant checks an unknown server's INFO on a separate connection, starts monitoring it if it may join, and
