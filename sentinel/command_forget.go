@@ -1,10 +1,7 @@
 package sentinel
 
 import (
-	"time"
-
 	"gosentinel/internal/wire/resp"
-	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/cmdargs"
@@ -16,10 +13,6 @@ import (
 // removes a single one that is permanently gone, whereas SENTINEL RESET drops all those of a master.
 //
 // Rule: G-60, G-61, K-2.21.
-
-// forgetMinSilence is how long a peer must have sent no hello before it can be removed. A running peer sends one every two
-// seconds.
-const forgetMinSilence = 30 * time.Second
 
 // forgetCommand handles SENTINEL FORGET.
 func (c *Core) forgetCommand(in Request) {
@@ -112,22 +105,14 @@ func (c *Core) forgetSentinel(in Request, id string, force bool) {
 	c.awaitAcks(w)
 }
 
-// whyKeepPeer returns why p must not be removed, or nil. Removing a voter lowers the majority that an election needs.
+// whyKeepPeer returns why p must not be removed, or nil.
 func (c *Core) whyKeepPeer(p *peer, force bool) refusal.Reason {
 	m := p.of
-	usable, voters := c.usableSentinels(m), m.voters()
-	// If all the Sentinels that the operator expects are usable, the remaining voters must be stale.
-	hasExpected := m.expectedSentinels() > 0 && usable >= m.expectedSentinels()
-	switch {
-	case !p.sdown || c.now.Mono-p.helloReceivedAt < forgetMinSilence:
-		return refusal.StillRunning{RunID: p.runID}
-	case m.failover.state != stateNone:
-		return refusal.InProgress
-	// Otherwise each side of a network partition could remove the other and become a majority.
-	case usable < quorum.Majority(voters) && !force && !hasExpected:
-		return refusal.NoMajority{Usable: usable, Voters: voters}
-	}
-	return nil
+	return forwarding.PeerRemoval{
+		RunID: p.runID, IsDown: p.sdown, SilentFor: c.now.Mono - p.helloReceivedAt,
+		IsForced: force, IsFailingOver: m.failover.state != stateNone,
+		Usable: c.usableSentinels(m), Voters: m.voters(), Expected: m.expectedSentinels(),
+	}.Refusal()
 }
 
 // restoreResetReplicas restores the replicas that SENTINEL RESET has dropped, if the master goes down before its INFO has
