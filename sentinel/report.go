@@ -3,7 +3,6 @@ package sentinel
 import (
 	"gosentinel/quorum"
 	"gosentinel/sentinel/event"
-	"gosentinel/sentinel/internal/attempt"
 	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/outage"
 	"gosentinel/sentinel/internal/refusal"
@@ -14,12 +13,6 @@ import (
 // stored. No failover decision depends on it.
 //
 // Rule: O-36 to O-39.
-
-// attemptCauses has the report's cause for each kind of failover.
-var attemptCauses = [...]string{
-	attempt.Automatic: outage.CauseDown, attempt.Manual: outage.CauseManual, attempt.Coordinated: outage.CauseCoordinated,
-	attempt.Dispute: outage.CauseRepair, attempt.Adoption: outage.CauseRepair,
-}
 
 // reportEvent records an event of m in its outage report. An SDOWN, a vote, a failover attempt or a switch opens a report
 // if there is none. It runs before the later events of the same step.
@@ -33,7 +26,7 @@ func (c *Core) reportEvent(t event.Type, e *event.Event, m *master) {
 	case event.VoteForLeader:
 		c.reportVote(m, e)
 	case event.TryFailover:
-		x := c.ensureReport(m, attemptCauses[m.failover.kind])
+		x := c.ensureReport(m, outage.CauseOf(m.failover.kind))
 		x.EndHold(c.now.Mono)
 		x.AttemptStarted(m.changesMembers())
 	case event.SwitchMaster, event.SwitchMasterHeard:
@@ -78,12 +71,8 @@ func (c *Core) reportProgress(t event.Type, e *event.Event, m *master) {
 		}
 	case event.FailoverEnd, event.FailoverEndForTimeout:
 		x.Reconfigured(now)
-	case event.FailoverAbortNotElected:
-		c.reportAbort(m, outage.NotElected)
-	case event.FailoverAbortNoGoodSlave:
-		c.reportAbort(m, outage.NoGoodReplica)
-	case event.FailoverAbortSlaveTimeout:
-		c.reportAbort(m, outage.PromotionTimeout)
+	case event.FailoverAbortNotElected, event.FailoverAbortNoGoodSlave, event.FailoverAbortSlaveTimeout:
+		c.reportAbort(m, outage.ResultOf(t))
 	case event.SDownEnd, event.ODownEnd:
 		if e.Kind == kindMaster.String() && m.failover.state == stateNone && !m.sdown {
 			c.reportRecovery(m)
@@ -177,17 +166,12 @@ func (c *Core) reportVoteReply(m *master, p *peer, v quorum.VoteReply, epoch quo
 	m.openReport.VoteReply(c.now.Mono, vote)
 }
 
-// losses has the report's Loss for each log line that says that a promotion may lose data.
-var losses = map[event.LogCode]string{
-	event.LogSyncLossAccepted: status.LossAccepted, event.LogSyncColdStart: status.LossColdStart, event.LogBestCopyPromoted: status.LossBestCopy,
-}
-
 // reportLoss records a log line that warns of possible data loss, and stores the report immediately so that the
 // warning survives a crash. It ignores other lines.
 //
 // Rule: O-122.
 func (c *Core) reportLoss(e *event.Event) {
-	loss, isLoss := losses[e.Code]
+	loss, isLoss := outage.LossOf(e.Code)
 	if m := c.byName[e.Master]; m != nil && isLoss {
 		x := c.ensureReport(m, outage.CauseDown)
 		x.PossibleLoss(c.now.Mono, loss, e.Payload)
@@ -207,14 +191,9 @@ func (c *Core) reportPeerConfig(m *master, p *peer, epoch quorum.Epoch) {
 //
 // Rule: O-24b.
 func (c *Core) reportAbort(m *master, result outage.Result) {
-	x, isManual := m.openReport, m.failover.kind.IsManual()
+	x := m.openReport
 	x.Aborted(c.now.Mono, uint64(m.failover.epoch), result)
-	// Candidates compete during an outage, and to record a switch that the servers have made themselves.
-	// They routinely lose an election, and one of them then leads.
-	lostToPeer := result == outage.NotElected && (m.sdown || !isManual)
-	// The Sentinels of a new group can hold their first election before its servers have started.
-	isStartup := x.IsStartup() && !isManual
-	if !lostToPeer && !isStartup && !x.IsMemberChange() {
+	if x.CountsAsFailure(m.failover.kind, result, m.sdown) {
 		m.failovers.Failed++
 	}
 	if !m.sdown {
