@@ -2,7 +2,6 @@ package sentinel
 
 import (
 	"slices"
-	"time"
 
 	"gosentinel/conf"
 	"gosentinel/replication"
@@ -16,9 +15,6 @@ import (
 //
 // Rule: M-56, M-57.
 // Departs: ADR 0002.
-
-// notificationHold covers the discovery of peers, which takes up to 6 s, and an election that needs a second round.
-const notificationHold = 15 * time.Second
 
 // hasSupervisedServer reports whether a supervisor has registered one of m's current processes.
 func (m *master) hasSupervisedServer() bool {
@@ -55,36 +51,15 @@ func (c *Core) learnMaster(m *master, p *peer, addr replication.Addr, h hello.Me
 // isJoining reports whether this Sentinel has yet to learn the master of a supervised group.
 func (c *Core) isJoining(m *master) bool { return m.addrIsSeed && c.expectsSupervisors(m) }
 
-// notify queues the notification script for a warning. In a supervised group it skips or delays the events that adding
-// a host can cause, so that routine changes raise no alert. Any other warning releases the delayed ones.
+// notify passes a warning about m to the script queue, which may skip or delay it if a new host can explain it.
 func (c *Core) notify(t event.Type, e *event.Event, m *master) {
-	job := scripts.Job{Rank: scripts.RankOf(t), Argv: []string{m.options.NotificationScript, e.Name, e.Payload}, StartAt: c.now.Mono}
-	switch {
-	case !c.expectsSupervisors(m):
-	case t == event.Monitor:
-		return // every start has this event, and a new host can restart the other Sentinels
-	case t == event.VoteForLeader && e.Epoch <= uint64(m.configEpoch):
-		return // the election's result has overtaken the request
-	case m.mayBeRoutine(t):
-		job.HeldFor = m.name
-		job.StartAt += notificationHold
-	default:
-		c.scripts.ReleaseHeld(m.name, c.now.Mono)
+	warning := scripts.Warning{
+		Type: t, Event: *e, Master: m.name, Script: m.options.NotificationScript, ConfigEpoch: m.configEpoch,
+		IsSupervised: c.expectsSupervisors(m), HasSeedAddress: m.addrIsSeed, IsMasterDown: m.sdown, ChangesMembers: m.changesMembers(),
 	}
-	c.queueScript(job)
-}
-
-// mayBeRoutine reports whether a joining Sentinel or a change of members can explain an event.
-func (m *master) mayBeRoutine(t event.Type) bool {
-	switch {
-	case m.addrIsSeed:
-		return true
-	case m.sdown:
-		return false
-	case t == event.NewEpoch, t == event.NewEpochHeard, t == event.VoteForLeader:
-		return true // a voter does not know what the election is for
+	if c.scripts.Notify(warning, c.now.Mono) {
+		c.touch(&c.scripts)
 	}
-	return t.IsFailoverStep() && m.changesMembers()
 }
 
 // dropHeldNotifications cancels the delayed notifications of m after a new configuration has turned out to be routine.

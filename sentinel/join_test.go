@@ -7,6 +7,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/scripts"
 	"gosentinel/sentinel/status"
 )
 
@@ -32,7 +33,7 @@ func TestOnlyAJoiningSentinelLearnsTheMasterQuietly(t *testing.T) {
 	}{
 		"new host":           {unchanged, nothing, false},
 		"another new host":   {unchanged, func(r *rig, _ *master) { r.hear(helloOf(1, 0, "10.0.0.1,6379", 0)) }, false},
-		"first host is gone": {unchanged, func(r *rig, m *master) { r.wait(m.downAfter + notificationHold/2) }, false},
+		"first host is gone": {unchanged, func(r *rig, m *master) { r.wait(m.downAfter + scripts.NotificationHold/2) }, false},
 		"drop-in":            {func(s *conf.State) { s.Masters[0].Servers = "" }, nothing, true},
 		"restart":            {func(s *conf.State) { s.Masters[0].ConfigEpoch = 1 }, nothing, true},
 		"confirmed address":  {unchanged, func(r *rig, _ *master) { r.hear(helloOf(0, 1, "10.0.0.1,6379", 1)) }, true},
@@ -58,7 +59,7 @@ func TestOnlyAJoiningSentinelLearnsTheMasterQuietly(t *testing.T) {
 // Rule: M-57.
 func TestSentinelThatFindsNoGroupStillNotifies(t *testing.T) {
 	r, m := joiner(t, func(*conf.State) {})
-	scripts := runs(r.wait(m.downAfter + 2*notificationHold))
-	require.Len(t, scripts, 2, "one for each declared server")
-	require.Equal(t, "+sdown", scripts[0].Argv[1])
+	started := runs(r.wait(m.downAfter + 2*scripts.NotificationHold))
+	require.Len(t, started, 2, "one for each declared server")
+	require.Equal(t, "+sdown", started[0].Argv[1])
 }
