@@ -40,6 +40,14 @@ const detachedHost = "127.0.0.1"
 // Rule: D-14.
 func Detach(rename Rename) []string { return []string{rename("SLAVEOF"), detachedHost, "0"} }
 
+// Redial is the transaction that makes a replica drop its connection attempt to host:port, and start another. It
+// ignores SLAVEOF for its present master, and CLIENT KILL does not end a connection attempt.
+//
+// Rule: B-736.
+func Redial(rename Rename, host string, port int) [][]string {
+	return [][]string{{rename("MULTI")}, Detach(rename), {rename("SLAVEOF"), host, strconv.Itoa(port)}, {rename("EXEC")}}
+}
+
 // Detached reports whether a server has executed the command of Detach.
 func (in *Info) Detached() bool {
 	return in.Role == Replica && in.MasterPort == 0 && in.MasterHost == detachedHost

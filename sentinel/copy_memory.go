@@ -25,8 +25,6 @@ const (
 	// historyDelay postpones the write of a changed history. It changes during a failover, when
 	// it would delay the writes of votes and records.
 	historyDelay = time.Second
-	// persistencePeriod is how often a server without an append-only file is queried for its save setting.
-	persistencePeriod = time.Minute
 )
 
 // copyMemory is what a Sentinel remembers about the data of one group.
@@ -77,15 +75,11 @@ type process struct {
 	// hasGroupData says that its data does not come from a restart that only maintenance has let pass.
 	hasGroupData bool
 
-	persistenceAt        time.Duration // when its save setting was last queried; 0 = never
-	persistenceDenied    bool          // it has refused that query
-	savesSnapshots       bool          // its save setting is not empty
-	persistenceQueriedOn LinkID        // the connection on which the reply is outstanding; 0 = none
-
-	fitness    fitness
-	doubt      copyIntegrity
-	fsyncs     health.Fsyncs
-	cannotSave bool
+	saveSetting health.SaveSetting[LinkID]
+	fitness     fitness
+	doubt       copyIntegrity
+	fsyncs      health.Fsyncs
+	cannotSave  bool
 
 	supervised.Process
 	rejections health.Rejections // while it is the master
@@ -119,9 +113,7 @@ func (c *Core) observeProcess(i *instance) {
 			m.copies.restart, m.copies.lossAt = diagnose.Restart{}, 0
 		}
 		if i.kind == kindMaster && p.unchecked {
-			for _, r := range m.replicas {
-				c.requestInfoNow(&r.instance)
-			}
+			c.requestReplicasInfoNow(m)
 		}
 	}
 	if i.kind == kindMaster && in.Role == replication.Master {
@@ -299,27 +291,24 @@ func (m *master) isGroupReplID(id string) bool {
 	return m.copies.history.Recent(id) || slices.ContainsFunc(m.replicas, func(r *replica) bool { return r.record.SyncedID == id })
 }
 
-// checkPersistence finds out whether i can keep data across a restart. INFO shows an append-only
-// file and snapshots that were taken, but not whether snapshots are scheduled.
+// checkPersistence finds out whether i can keep data across a restart.
 //
 // Rule: D-8.
 func (c *Core) checkPersistence(i *instance) {
 	m, p := i.of, &i.process
-	replyLost := p.persistenceQueriedOn != 0 && p.persistenceQueriedOn != i.link.cmd.id
-	askedRecently := p.persistenceAt != 0 && c.now.Mono < p.persistenceAt+persistencePeriod
 	switch {
 	case i.isClusterNode() || m.shard != nil:
 	// Each denial adds to ACL LOG, so a process that has refused is not queried again.
-	case i.showsPersistence() || p.persistenceDenied:
+	case i.showsPersistence() || p.saveSetting.IsDenied:
 		c.setVolatile(i, false)
-	case askedRecently && !replyLost:
+	case !p.saveSetting.IsDue(c.now.Mono, i.link.cmd.id):
 	case !i.connected() || i.link.isFull():
 	// A failover needs the reply only from a server that has restarted.
 	case (m.sdown || m.failover.state != stateNone) && !p.unchecked:
 	// An unknown master is queried too: it may be a former master that holds the only copy.
 	case i.replica != nil && c.isOutsideGroup(i.replica):
 	default:
-		p.persistenceAt, p.persistenceQueriedOn = max(c.now.Mono, 1), i.link.cmd.id
+		p.saveSetting.Query(c.now.Mono, i.link.cmd.id)
 		c.sendNow(&i.link.cmd, pending{kind: sendPersistence, inst: i}, []string{m.commandName("CONFIG"), "GET", "save"})
 	}
 }
@@ -328,15 +317,11 @@ func (c *Core) checkPersistence(i *instance) {
 // is about to enable its append-only file.
 func (i *instance) showsPersistence() bool { return i.info.Persists || membership.Preparing(&i.info) }
 
-// persistenceReply handles the reply to CONFIG GET save. A server that refuses the query is assumed to be persistent,
-// so a failover still waits for its data.
+// persistenceReply handles the reply to CONFIG GET save.
 func (c *Core) persistenceReply(i *instance, v resp.Value) {
-	fields := v.Unfold().Elems
-	i.process.persistenceQueriedOn = 0
+	takesNoSnapshots := i.process.saveSetting.Reply(v)
 	c.touch(&i.of.node)
-	i.process.persistenceDenied = len(fields) != 2
-	i.process.savesSnapshots = len(fields) == 2 && fields[1].Str != ""
-	c.setVolatile(i, len(fields) == 2 && fields[1].Str == "" && !i.info.Persists)
+	c.setVolatile(i, takesNoSnapshots && !i.info.Persists)
 }
 
 // setVolatile records in the saved history whether i loses its data in a restart. If the list is full, it first drops

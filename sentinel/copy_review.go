@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"gosentinel/internal/rules/bestcopy"
-	"gosentinel/internal/wire/reply"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/failovertext"
+	"gosentinel/sentinel/internal/peermsg"
 )
 
 // loadingPoll is how often a restarted server is queried while it loads, if a full sync that begins
@@ -68,7 +68,7 @@ func (c *Core) recordLoss(m *master, d *decision) {
 	switch {
 	case memory.lossAt != 0:
 		// Until the peers have seen the restart, an ODOWN may still be that of the outage before it.
-		agreed := m.odown && c.now.Mono >= memory.lossAt+agreementDelay
+		agreed := m.odown && c.now.Mono >= memory.lossAt+bestcopy.AgreementDelay
 		if agreed && m.canElect() {
 			memory.lossAgreed = true
 		}
@@ -173,16 +173,11 @@ func (c *Core) awaitsRestartCheck(m *master) bool {
 //
 // Rule: D-8.
 func (c *Core) masterQueryReply(p *peer, v resp.Value) {
-	fields := reply.FieldsOf(v.Unfold())
-	sinceReply, sinceValidReply := fields.Number("last-ping-reply"), fields.Number("last-ok-ping-reply")
+	at, repliedWithError := peermsg.ErrorReplyAt(v, c.now.Mono)
 	_, hasOtherMaster := c.masterAddrForPeer(p)
-	// A reply that is newer than the last valid one was an error.
-	repliedWithError := sinceReply >= 0 && sinceReply < min(sinceValidReply, ms(c.now.Mono))
-	if hasOtherMaster || p.isDisplaced() || !fields.Has("s_down") || !repliedWithError {
-		return
+	if repliedWithError && !hasOtherMaster && !p.isDisplaced() {
+		p.of.copies.peerErrorReplyAt = max(p.of.copies.peerErrorReplyAt, at)
 	}
-	memory := &p.of.copies
-	memory.peerErrorReplyAt = max(memory.peerErrorReplyAt, c.now.Mono-time.Duration(sinceReply)*time.Millisecond)
 }
 
 func (m *master) forgetRisk(addr replication.Addr) {

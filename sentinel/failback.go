@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"gosentinel/internal/rules/failback"
@@ -15,42 +14,21 @@ import (
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/failovertext"
-	"gosentinel/sentinel/internal/hello"
 	"gosentinel/sentinel/internal/outage"
+	"gosentinel/sentinel/internal/peermsg"
 	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
 )
 
 // This file moves the master back to a preferred server, with the coordinated failover that an operator
-// would request. Only its leader knows the cause of a switchover, so the Sentinels read that, the number
-// of attempts and their targets from each other's SENTINEL MASTER.
+// would request. The Sentinels read each other's state from SENTINEL MASTER; see peermsg.Failback.
 //
 // Rule: G-99.
 
-const (
-	// The fields of SENTINEL MASTER, which it has only with failback-after.
-	failbackHoldField     = "gosentinel-failback-hold"
-	failbackAttemptsField = "gosentinel-failback-attempts"
-	failbackHoldWordField = "gosentinel-failback-hold-state"
-	failbackEpochField    = "gosentinel-failback-epoch"
-	failbackTargetField   = "gosentinel-failback-target"
-
-	// targetUnknown is the target of a Sentinel that cannot rank the master. It starts no failback, and blocks none.
-	targetUnknown = "unknown"
-
-	// failbackTurn separates the Sentinels' attempts. They see a replica in sync up to one poll apart.
-	failbackTurn = 2 * fastInfoPeriod
-	// failbackRetry spaces the preparations that the servers reject. Those pause no client.
-	failbackRetry = 5 * time.Second
-)
-
 // failbackState is this Sentinel's progress toward a failback.
 type failbackState struct {
-	attempts int
-	epoch    quorum.Epoch  // of the latest failback, which does not count toward failover-limit
-	busyAt   time.Duration // the latest maintenance or failover
-	turnAt   time.Duration // when this Sentinel next tries; 0 = no failback is due
-	refusal  string        // why the latest preparation was refused, for explanations only
+	failback.Schedule
+	epoch quorum.Epoch // of the latest failback, which does not count toward failover-limit
 
 	priorityAt time.Duration // when the master's priority was last requested
 	priorityOn LinkID        // the connection that carried that request
@@ -72,13 +50,13 @@ func (c *Core) stepFailback(m *master) {
 	m.rememberPriorities()
 	c.requestMasterPriority(m)
 	if c.inMaintenance(m) || m.failover.state != stateNone {
-		s.busyAt = now
+		s.BusyAt = now
 	}
 	for _, r := range m.replicas {
 		c.trackReadiness(r)
 	}
 	if !c.hasBetterServer(m) && failback.HasProvenStable(m.options.FailbackAfter, now-max(m.switched.at, m.monitoredSince)) {
-		s.attempts = 0
+		s.Attempts = 0
 	}
 	// A hold from 0.6.0 names no process, so it lasts until the next restart from now.
 	if hold := m.failbackHold(); hold.Epoch != 0 && len(hold.RunIDs) == 0 && c.failbackTarget(m) != nil {
@@ -88,17 +66,12 @@ func (c *Core) stepFailback(m *master) {
 	}
 	target := c.dueFailback(m)
 	if target == nil {
-		s.turnAt, s.refusal = 0, ""
+		s.Cancel()
 		return
 	}
-	if s.turnAt == 0 {
-		s.turnAt = now + time.Duration(c.failbackRank(m))*failbackTurn
+	if s.ClaimTurn(now, c.failbackRank(m), len(c.preparations) < maxPreparations) {
+		c.prepareFailover(m, 0, failoverRequest{coordinated: true, failback: true, to: target.addr})
 	}
-	if now < s.turnAt || len(c.preparations) >= maxPreparations {
-		return
-	}
-	s.turnAt = now + failbackRetry
-	c.prepareFailover(m, 0, failoverRequest{coordinated: true, failback: true, to: target.addr})
 }
 
 // failbackRank orders the responsive Sentinels by ID, so that they start in turn and do not split the vote.
@@ -159,8 +132,8 @@ func (r *replica) isNewerThanAnother() (isNewer bool) {
 func (c *Core) decideFailback(m *master, target *replica) (failback.Obstacle, time.Duration) {
 	now := c.now.Mono
 	return failback.State{
-		After: m.options.FailbackAfter, Attempts: m.failback.attempts,
-		ReadyFor: now - target.readiness.since, QuietFor: now - max(m.failback.busyAt, m.ballot.CastAt()),
+		After: m.options.FailbackAfter, Attempts: m.failback.Attempts,
+		ReadyFor: now - target.readiness.since, QuietFor: now - max(m.failback.BusyAt, m.ballot.CastAt()),
 		WasPlanned: m.failbackHold().Covers(target.runID), IsInMaintenance: c.inMaintenance(m), IsNewer: target.isNewerThanAnother(),
 		IsMasterUnsettled: !c.isHealthyMaster(m) || m.failover.state != stateNone,
 		IsLimited:         now < c.heldUntil(m) || !c.hasEnoughGoodReplicas(m),
@@ -174,7 +147,7 @@ func (c *Core) decideFailback(m *master, target *replica) (failback.Obstacle, ti
 func (c *Core) hasOtherFailbackOpinion(m *master, target *replica) bool {
 	return slices.ContainsFunc(m.peers, func(p *peer) bool {
 		isCurrent := p.failbackReportedAt >= max(target.readiness.since, c.now.Mono-3*c.params.PublishPeriod)
-		agrees := p.failbackTarget == target.runID || p.failbackTarget == targetUnknown
+		agrees := p.failbackTarget == target.runID || p.failbackTarget == peermsg.UnknownTarget
 		return !p.sdown && !p.isDisplaced() && !(isCurrent && agrees)
 	})
 }
@@ -199,12 +172,12 @@ func (c *Core) startFailback(p *preparation, obstacle refusal.Reason) {
 	if target == nil || !target.addr.Same(p.want.to) {
 		return // something has changed, or a peer was first
 	}
-	m.failback.refusal = refusal.Text(obstacle)
+	m.failback.Refusal = refusal.Text(obstacle)
 	if obstacle != nil {
 		c.logRoleChangeError(&m.instance, "is not the preferred server, but a coordinated failover is not possible", obstacle.String())
 		return
 	}
-	m.failback.attempts = min(m.failback.attempts+1, failback.MaxAttempts)
+	m.failback.CountAttempt()
 	by, _ := c.outranksMaster(target)
 	c.logCoded(event.LevelNotice, event.Event{Code: event.LogFailback, Master: m.name},
 		fmt.Sprintf("Starting a failback of '%s' to %s, which ranks above the master by %s", m.name, target.name, by))
@@ -264,22 +237,19 @@ func (c *Core) requestPeerFailbackState(p *peer) {
 // handleFailbackReply merges the failback state from a peer's SENTINEL MASTER reply. Only a leader knows whether its switch
 // was planned or a failback, so the other Sentinels learn that here.
 func (c *Core) handleFailbackReply(p *peer, v resp.Value) {
-	m, fields := p.of, reply.FieldsOf(v.Unfold())
-	hold := failback.ParseHold(cmp.Or(fields[failbackHoldWordField], fields[failbackHoldField]))
-	epoch, _ := hello.ParseEpoch(fields["config-epoch"])
-	// A hold and the count of attempts apply to one configuration, which a failover is about to change.
-	isSameConfig := epoch == m.configEpoch && hold.Epoch <= uint64(epoch)
-	if p.isDisplaced() || !isSameConfig || m.failover.state != stateNone {
+	m, reported := p.of, peermsg.ParseFailback(v)
+	// A failover is about to change the configuration to which the report applies.
+	if p.isDisplaced() || !reported.AppliesTo(m.configEpoch) || m.failover.state != stateNone {
 		return
 	}
-	p.failbackReportedAt, p.failbackTarget = c.now.Mono, strings.Clone(fields[failbackTargetField])
-	m.failback.attempts = max(m.failback.attempts, int(min(fields.Number(failbackAttemptsField), failback.MaxAttempts)))
-	if led, _ := hello.ParseEpoch(fields[failbackEpochField]); led == epoch && m.failback.epoch != epoch {
-		m.failback.epoch = epoch
+	p.failbackReportedAt, p.failbackTarget = c.now.Mono, reported.Target
+	m.failback.Attempts = max(m.failback.Attempts, reported.Attempts)
+	if reported.Epoch == m.configEpoch && m.failback.epoch != m.configEpoch {
+		m.failback.epoch = m.configEpoch
 		m.uncountLastSwitch()
 	}
-	if hold.Epoch > m.failbackHold().Epoch {
-		m.options.FailbackHold = hold.String()
+	if reported.Hold.Epoch > m.failbackHold().Epoch {
+		m.options.FailbackHold = reported.Hold.String()
 		c.markMasterChanged(m)
 	}
 }
@@ -289,15 +259,12 @@ func (t printer) failback(m *master) {
 	if m.options.FailbackAfter == 0 {
 		return
 	}
-	t.Epoch(failbackHoldField, quorum.Epoch(m.failbackHold().Epoch))
-	t.Int(failbackAttemptsField, int64(m.failback.attempts))
-	t.Epoch(failbackEpochField, m.failback.epoch)
-	t.Str(failbackHoldWordField, m.options.FailbackHold)
+	peermsg.WriteFailback(t.Table, m.options.FailbackHold, m.failback.Attempts, m.failback.epoch)
 	// A peer that has restarted does not know the version of a server that is down.
 	if target := t.c.failbackTarget(m); target != nil && !target.isNewerThanAnother() {
-		t.Str(failbackTargetField, target.runID)
+		t.Str(peermsg.FailbackTargetField, target.runID)
 	} else if t.c.cannotRank(m) {
-		t.Str(failbackTargetField, targetUnknown)
+		t.Str(peermsg.FailbackTargetField, peermsg.UnknownTarget)
 	}
 }
 
@@ -336,16 +303,13 @@ func (e explainer) failback() []status.Reason {
 	if m.options.FailbackAfter == 0 {
 		return nil
 	}
-	r := status.Reason{Code: "failback", OK: status.Neutral, Rule: "G-99"}
 	target := c.failbackTarget(m)
 	if target == nil {
-		r.Text = c.whyNoFailbackTarget(m).String()
-		return []status.Reason{r}
+		return []status.Reason{c.whyNoFailbackTarget(m).Reason()}
 	}
 	obstacle, wait := c.decideFailback(m, target)
-	r.Data = map[string]any{"target": target.name, "wait_ms": ms(max(wait, 0)), "attempts": m.failback.attempts}
-	r.Text = failovertext.Failback{Target: target.name, Obstacle: obstacle, Refusal: m.failback.refusal, Wait: wait, Attempts: m.failback.attempts}.String()
-	return []status.Reason{r}
+	progress := failovertext.Failback{Target: target.name, Obstacle: obstacle, Refusal: m.failback.Refusal, Wait: wait, Attempts: m.failback.Attempts}
+	return []status.Reason{progress.Reason()}
 }
 
 func (c *Core) whyNoFailbackTarget(m *master) failovertext.NoFailbackTarget {

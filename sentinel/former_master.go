@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"slices"
 	"time"
 
 	"gosentinel/internal/rules/health"
@@ -166,10 +167,5 @@ func (c *Core) awaitsLaggard(m *master, r *replica) bool {
 	if c.now.Mono-r.stale.since > laggardPeriods*c.params.PublishPeriod {
 		return false
 	}
-	for _, p := range m.peers {
-		if c.hasCurrentHello(p) && p.announcedConfig.addr.Same(r.addr) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(m.peers, func(p *peer) bool { return c.hasCurrentHello(p) && p.announcedConfig.addr.Same(r.addr) })
 }

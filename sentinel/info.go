@@ -1,7 +1,7 @@
 package sentinel
 
 import (
-	"strings"
+	"slices"
 	"time"
 
 	"gosentinel/internal/rules/membership"
@@ -248,29 +248,22 @@ func (c *Core) requestInfoNow(i *instance) {
 	c.touch(i)
 }
 
-// readInfo parses an INFO reply and stores its text, truncated to whole lines within maxInfoText. A master does not
-// report the fields of a replica, so they keep their last values, as in Redis Sentinel.
-//
-// Rule: K-2.13, S2.7.
+// requestReplicasInfoNow calls requestInfoNow for each replica of m.
+func (c *Core) requestReplicasInfoNow(m *master) {
+	for _, r := range m.replicas {
+		c.requestInfoNow(&r.instance)
+	}
+}
+
+// readInfo parses an INFO reply and stores its text.
 func (i *instance) readInfo(text string) {
-	old := i.info
-	i.info.Read(text)
+	if i.info.Update(text) {
+		i.upstreamChanged = true
+	}
 	// Its supervisor is about to start the rewrite, if it has not yet.
 	i.info.RewritingAOF = i.info.RewritingAOF || membership.Preparing(&i.info)
 	// A later reply that equals the truncated text is a different reply, and must be parsed.
-	if i.mustReparseInfo = len(text) > maxInfoText; i.mustReparseInfo {
-		text = strings.Clone(text[:strings.LastIndexByte(text[:maxInfoText], '\n')+1])
-	}
-	i.infoText = text
-	if i.info.Role == replication.Replica {
-		if i.info.MasterPort != old.MasterPort || !equalFold(i.info.MasterHost, old.MasterHost) {
-			i.upstreamChanged = true
-		}
-		return
-	}
-	i.info.MasterHost, i.info.MasterPort = old.MasterHost, old.MasterPort
-	i.info.LinkUp, i.info.Priority = old.LinkUp, old.Priority
-	i.info.Offset, i.info.Announced = old.Offset, old.Announced
+	i.infoText, i.mustReparseInfo = replication.TruncateInfo(text, maxInfoText)
 }
 
 // applyInfo updates the state of i from the INFO that has just been parsed: its run ID, role, replicas and data history.
@@ -359,9 +352,7 @@ func (c *Core) recordRoleChange(i *instance, role replication.Role) {
 			if !i.sdown {
 				i.of.election.resetBackoff() // it was healthy, so the pause after earlier failed attempts does not apply
 			}
-			for _, r := range i.of.replicas {
-				c.requestInfoNow(&r.instance)
-			}
+			c.requestReplicasInfoNow(i.of)
 		}
 	}
 	if i.kind == kindMaster && role == replication.Master {
@@ -413,10 +404,5 @@ func (c *Core) addListedReplica(m *master, listed replication.Reported) {
 
 // hasReplicaNamed reports whether a known replica of m has exactly this host text and port.
 func (m *master) hasReplicaNamed(listed replication.Reported) bool {
-	for _, r := range m.replicas {
-		if r.addr.Port == listed.Port && r.addr.Host == listed.Host {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(m.replicas, func(r *replica) bool { return r.addr.Port == listed.Port && r.addr.Host == listed.Host })
 }

@@ -2,7 +2,6 @@ package sentinel
 
 import (
 	"slices"
-	"strconv"
 	"time"
 
 	"gosentinel/internal/rules/health"
@@ -74,9 +73,7 @@ func (c *Core) considerStalledLink(m *master, r *replica) {
 	}
 	cmds := [][]string{{m.commandName("CLIENT"), "KILL", "TYPE", "master"}}
 	if repair == health.RedialLink {
-		// A replica ignores SLAVEOF for its present master, and CLIENT KILL does not end a connection attempt.
-		follow := []string{m.commandName("SLAVEOF"), r.info.MasterHost, strconv.Itoa(r.info.MasterPort)}
-		cmds = [][]string{{m.commandName("MULTI")}, replication.Detach(m.commandName), follow, {m.commandName("EXEC")}}
+		cmds = replication.Redial(m.commandName, r.info.MasterHost, r.info.MasterPort)
 	}
 	c.sendGated(&r.link.cmd, pending{kind: sendRelink, inst: &r.instance}, cmds...)
 }

@@ -18,7 +18,7 @@ import (
 // serverReports is what the supervisors of a group's servers have reported.
 type serverReports struct {
 	conditions supervised.Conditions
-	journals   []serverJournal
+	journals   supervised.Journals
 	final      supervised.FinalOffset
 }
 
@@ -79,33 +79,17 @@ func (c *Core) newestRevision(m *master) (newest int64, complete bool) {
 	return newest, complete
 }
 
-// The Sentinel only relays the supervisors' journal summaries. No decision depends on them.
-//
-// Rule: M-85.
-
-// serverJournal is a supervisor's summary of its journal. It belongs to an address, so that it outlasts the failover
-// after that host's crash.
-type serverJournal struct {
-	addr    replication.Addr
-	summary string
-}
-
 // recordJournal replaces the journal summary of the server at addr, and drops those of servers that have left the
 // group.
 func (m *master) recordJournal(addr replication.Addr, summary string) {
-	m.journals = slices.DeleteFunc(m.journals, func(j serverJournal) bool { return j.addr.Same(addr) || m.instanceAt(j.addr) == nil })
-	if summary != "" {
-		m.journals = append(m.journals, serverJournal{addr, summary})
-	}
+	m.journals = slices.DeleteFunc(m.journals, func(j supervised.Journal) bool { return m.instanceAt(j.Addr) == nil })
+	m.journals.Set(addr, summary)
 }
 
 // journalField adds i's journal summary to the current row, if its supervisor has reported one.
 func (t printer) journalField(i *instance) {
-	for _, j := range i.of.journals {
-		if j.addr.Same(i.addr) {
-			t.Str(timeline.SummaryField, j.summary)
-			return
-		}
+	if summary := i.of.journals.Of(i.addr); summary != "" {
+		t.Str(timeline.SummaryField, summary)
 	}
 }
 
@@ -114,8 +98,8 @@ func (t printer) journalField(i *instance) {
 func (m *master) journalReach() status.JournalReach {
 	var summaries []string
 	for _, j := range m.journals {
-		if server := m.instanceAt(j.addr); server != nil && !server.sdown {
-			summaries = append(summaries, j.summary)
+		if server := m.instanceAt(j.Addr); server != nil && !server.sdown {
+			summaries = append(summaries, j.Summary)
 		}
 	}
 	return supervised.JournalReach(summaries)

@@ -47,21 +47,9 @@ func (c *Core) observeStreams(m *master) {
 	}
 }
 
-// lags reports whether r lacks writes that m had a few seconds ago. A replica can fall behind although its link is up.
-//
-// Rule: SY-21.
+// lags reports whether r lacks writes that m had a few seconds ago.
 func (m *master) lags(r *replica) bool {
-	offset, listed := r.info.Offset, m.infoEntryOf(r)
-	if offset >= m.checkpoints.Due() {
-		return false
-	}
-	// The replica's own INFO can be older than the checkpoint.
-	for entry, acknowledged := range replication.Acknowledged(m.infoText) {
-		if listed != nil && entry == *listed {
-			offset = max(offset, acknowledged)
-		}
-	}
-	return offset < m.checkpoints.Due()
+	return m.checkpoints.Lags(r.info.Offset, m.infoEntryOf(r), m.infoText)
 }
 
 // replicationProblems returns an import in progress, or else the replicas that lag or repeat full syncs. Those are

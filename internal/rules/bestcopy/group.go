@@ -238,3 +238,16 @@ type Decision struct {
 	Reports []Report // in the order of Group.Servers
 	Limits  replication.Limits
 }
+
+// PreferenceOrder is the position of a replica, given by its index in Reports, in the order of promotion, from 1.
+//
+// Rule: G-88.
+func (d *Decision) PreferenceOrder(server int) int {
+	order := 1
+	for k := Master + 1; k < len(d.Reports); k++ {
+		if k != server && replication.Better(d.Reports[k].Candidate, d.Reports[server].Candidate) {
+			order++
+		}
+	}
+	return order
+}

@@ -27,6 +27,15 @@ func (f Failback) String() string {
 	return f.outlook()
 }
 
+// Reason returns the progress as a line of an explanation.
+func (f Failback) Reason() status.Reason {
+	return failbackReason(f.String(), map[string]any{"target": f.Target, "wait_ms": max(f.Wait, 0).Milliseconds(), "attempts": f.Attempts})
+}
+
+func failbackReason(text string, data map[string]any) status.Reason {
+	return status.Reason{Code: "failback", OK: status.Neutral, Rule: "G-99", Text: text, Data: data}
+}
+
 func (f Failback) outlook() string {
 	switch {
 	case f.Obstacle != failback.None:
@@ -59,3 +68,6 @@ func (n NoFailbackTarget) String() string {
 	}
 	return prefix + "no server ranks above the master"
 }
+
+// Reason returns n as a line of an explanation.
+func (n NoFailbackTarget) Reason() status.Reason { return failbackReason(n.String(), nil) }
