@@ -154,7 +154,7 @@ func (c *Core) leaveLink(i *instance) {
 		l.sdownUsers--
 	}
 	if i.kind == kindPeer {
-		i.peer.dropDeliveries()
+		l.deliveries.Drop(i.of.name) // other masters may still use the link
 	}
 	k := slices.Index(l.users, i)
 	invariant.That(k >= 0, "B-122", "%s leaves a link that it does not use", i.name)

@@ -61,7 +61,7 @@ func (p *peer) ackedMaintenance() bool {
 
 // maintenanceDelivery returns the delivery of the current maintenance state to p, or nil.
 func (p *peer) maintenanceDelivery() *delivery {
-	d, state := p.link.deliveries.maintenance[p.of.clusterOrMasterName()], &p.of.options.Maintenance
+	d, state := p.link.deliveries.Maintenance(p.of.clusterOrMasterName()), &p.of.options.Maintenance
 	if d == nil || d.Stamp != state.Stamp || d.RunID != state.By {
 		return nil
 	}
@@ -83,7 +83,7 @@ func (c *Core) trackMaintenance(p *peer) *delivery {
 		Kind: kind, Words: []string{"MAINTENANCE", m.clusterOrMasterName(), word},
 		Expires: m.maintenanceUntil, Stamp: state.Stamp, RunID: state.By,
 	}}}
-	out.putMaintenance(m.clusterOrMasterName(), d)
+	out.SetMaintenance(m.clusterOrMasterName(), d)
 	return d
 }
 
@@ -211,7 +211,7 @@ func (c *Core) sendMaintenance(p *peer) {
 		return
 	}
 	d := c.trackMaintenance(p)
-	if !p.canDeliver(d) {
+	if !d.CanSend(p.asRecipient()) {
 		return
 	}
 	left := max(0, ms(m.maintenanceUntil-c.now.Mono))

@@ -2,7 +2,6 @@ package sentinel
 
 import (
 	"slices"
-	"strings"
 
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel/internal/diagnose"
@@ -21,21 +20,20 @@ type delivery struct {
 	waiter *ackWaiter
 }
 
-// deliveries are the commands forwarded over one link to a peer.
-type deliveries struct {
-	maintenance map[string]*delivery   // the latest state, by master or cluster name
-	commands    map[string][]*delivery // FORGET and ACK, by master name
-}
-
 // ackStatus returns the state of d at p and, unless p has acknowledged it, the reason.
 //
 // Rule: B-440.
 func (c *Core) ackStatus(p *peer, d *delivery) (forwarding.State, refusal.Unacknowledged) {
+	return d.Status(c.now.Mono, p.asRecipient())
+}
+
+// asRecipient returns the facts that package forwarding needs about p.
+func (p *peer) asRecipient() forwarding.Peer {
 	l := p.link
-	return d.Status(c.now.Mono, forwarding.Peer{
+	return forwarding.Peer{
 		Conn: l.deliveryConn(), DialedAt: l.cmd.dialedAt, IsConnected: p.connected(), IsDisplaced: p.isDisplaced(),
 		IsKindKnown: l.kindOn == l.cmd.id, IsGosentinel: l.isGosentinel, RefusesInfo: l.refusesInfo, KindError: l.kindError,
-	})
+	}
 }
 
 func (l *link) deliveryConn() forwarding.Conn { return forwarding.Conn(l.cmd.id) }
@@ -43,14 +41,6 @@ func (l *link) deliveryConn() forwarding.Conn { return forwarding.Conn(l.cmd.id)
 // peerReason names p and says why it has not acknowledged.
 func (c *Core) peerReason(p *peer, reason refusal.Unacknowledged) string {
 	return diagnose.WhyUnacknowledged(c.replicaName(p.addr), p.runID, reason)
-}
-
-// canDeliver reports whether d can be sent to p now.
-func (p *peer) canDeliver(d *delivery) bool {
-	l := p.link
-	isGosentinel := p.connected() && l.kindOn == l.cmd.id && l.isGosentinel // shown on this connection
-	isInFlight := d.SentOn == l.deliveryConn()
-	return isGosentinel && !p.isDisplaced() && !isInFlight
 }
 
 // deliver sends d once this Sentinel's own change is on disk, so that no peer applies a change that a crash could undo
@@ -80,12 +70,9 @@ func (c *Core) endDelivery(d *delivery) {
 	}
 }
 
-// localWord is the last argument of a forwarded command. It keeps the receiver from forwarding the command again.
-const localWord = "LOCAL"
-
 // isLocal reports whether a peer has forwarded the request. The marker follows the master's name, which may be "local" too.
 func isLocal(in Request) bool {
-	return len(in.Args) > 3 && equalFold(string(in.Args[len(in.Args)-1]), localWord)
+	return len(in.Args) > 3 && equalFold(string(in.Args[len(in.Args)-1]), forwarding.LocalWord)
 }
 
 // forwardToPeers sends the request in, a FORGET or an ACK, to the voting peers of m, and makes w wait for their replies. It
@@ -96,30 +83,23 @@ func (c *Core) forwardToPeers(w *ackWaiter, m *master, in Request, cmd forwardin
 	if isLocal(in) {
 		return
 	}
-	cmd.Words = []string{strings.ToUpper(in.Command.Name), m.name} // the name replaces *
-	for _, a := range in.Args[3:] {
-		cmd.Words = append(cmd.Words, string(a))
-	}
+	cmd.Words = forwarding.Words(in.Command.Name, m.name, in.Args[3:])
 	cmd.Expires, cmd.Switches = c.now.Mono+forwarding.Lifetime, m.switched.count
 	for _, p := range m.peers {
 		if !p.countsAsVoter() {
 			continue
 		}
-		out, d := &p.link.deliveries, &delivery{Delivery: forwarding.Delivery{Command: cmd, SentAt: c.now.Mono}}
+		d := &delivery{Delivery: forwarding.Delivery{Command: cmd, SentAt: c.now.Mono}}
 		d.Words = slices.Clone(cmd.Words) // a trace cannot save slices that share memory
-		if out.commands == nil {
-			out.commands = map[string][]*delivery{}
-		}
-		rest := slices.DeleteFunc(out.commands[m.name], func(old *delivery) bool { return slices.Equal(old.Words, cmd.Words) })
-		out.commands[m.name] = append(rest, d)
+		p.link.deliveries.Add(m.name, cmd.Words, d)
 		c.sendForwardedCommand(p, d)
 		w.add(p, d)
 	}
 }
 
 func (c *Core) sendForwardedCommand(p *peer, d *delivery) {
-	if p.canDeliver(d) {
-		c.deliver(p, d, slices.Concat([]string{"SENTINEL"}, d.Words, []string{localWord}))
+	if d.CanSend(p.asRecipient()) {
+		c.deliver(p, d, d.Forwarded())
 	}
 }
 
@@ -144,12 +124,8 @@ func (c *Core) isDeliveryObsolete(m *master, d *delivery) bool {
 // Rule: B-441.
 func (c *Core) retryCommands(p *peer) {
 	m, out := p.of, &p.link.deliveries
-	rest := slices.DeleteFunc(out.commands[m.name], func(d *delivery) bool { return c.isDeliveryObsolete(m, d) })
-	if len(rest) == 0 {
-		delete(out.commands, m.name)
-		return
-	}
-	out.commands[m.name] = rest
+	rest := slices.DeleteFunc(out.Commands(m.name), func(d *delivery) bool { return c.isDeliveryObsolete(m, d) })
+	out.SetCommands(m.name, rest)
 	for _, d := range rest {
 		// While the master is down, the peer cannot check that the replica is still gone.
 		if d.Kind != forwarding.ForgetReplica || !m.sdown {
@@ -192,17 +168,11 @@ func (c *Core) retryDeliveries(m *master) {
 
 // deliveries returns everything tracked for p's master at p.
 func (p *peer) deliveries() []*delivery {
-	all := p.link.deliveries.commands[p.of.name]
+	all := p.link.deliveries.Commands(p.of.name)
 	if d := p.maintenanceDelivery(); d != nil && p.of.ownsMaintenanceState() {
 		return append(slices.Clone(all), d)
 	}
 	return all
-}
-
-// dropDeliveries discards the commands for p's master, because p is leaving a link that other masters may still use.
-func (p *peer) dropDeliveries() {
-	delete(p.link.deliveries.commands, p.of.name)
-	delete(p.link.deliveries.maintenance, p.of.name)
 }
 
 // deliveryMatters reports whether a missing acknowledgement of d still matters.
@@ -214,12 +184,4 @@ func (c *Core) deliveryMatters(m *master, d *delivery) bool {
 		return c.now.Mono < d.Expires
 	}
 	return !c.isDeliveryObsolete(m, d)
-}
-
-// putMaintenance replaces the tracked MAINTENANCE command for a master or cluster.
-func (out *deliveries) putMaintenance(name string, d *delivery) {
-	if out.maintenance == nil {
-		out.maintenance = map[string]*delivery{}
-	}
-	out.maintenance[name] = d
 }
