@@ -82,11 +82,3 @@ func (c *Core) PeerLogin() conf.Login {
 	now := conf.State{RequirePass: c.globalConf.RequirePass, SentinelUser: c.peerUser, SentinelPass: c.peerPass, SecretFiles: c.globalConf.SecretFiles}
 	return now.PeerLogin()
 }
-
-// helloSecrets returns the secrets that verify hellos. The first one signs.
-func (c *Core) helloSecrets() []conf.Secret {
-	if f := c.globalConf.SecretFiles.HelloFile(); f != nil {
-		return f.Values
-	}
-	return c.globalConf.HelloSecrets
-}

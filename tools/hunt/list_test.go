@@ -321,7 +321,7 @@ var defects = []defect{
 		{"sentinel/elect_hold.go", "if limit.Most == 0 || len(m.switches) < limit.Most {", "if true {"},
 	}},
 	{name: "a signature is not looked at", ci: true, transcript: "forged-hello.txt", shows: `10\.0\.5\.5:6379 \+\S+ < s`, edits: []edit{
-		{"sentinel/hello_signed.go", "	if signed.SignedWith(c.helloSecrets()) == nil {", "	if false {"},
+		{"sentinel/hello_signed.go", "	if signed.SignedWith(c.helloAuth().Secrets()) == nil {", "	if false {"},
 	}},
 	{name: "who is never to be promoted is the last choice", transcript: "candidates.txt", shows: `10.0.0.2:6379: (eligible|would be promoted)`, edits: []edit{
 		{"sentinel/copy_table.go", "case c.candidateSetting(r) == candidateNever:", "case false:"},
