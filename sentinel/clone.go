@@ -1,11 +1,8 @@
 package sentinel
 
 import (
-	"bytes"
-	"maps"
-	"strconv"
-
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/hello"
 )
 
 // checkForClone checks a hello that has this Sentinel's run ID. Normally it is an echo. With a foreign address, it comes
@@ -13,8 +10,7 @@ import (
 //
 // Rule: B-421, B-932.
 func (c *Core) checkForClone(payload []byte) {
-	ip, rest, _ := bytes.Cut(payload, []byte{','})
-	port, _, _ := bytes.Cut(rest, []byte{','})
+	ip, port := hello.Address(payload)
 	if c.isOwnHelloAddress(ip, port) {
 		return
 	}
@@ -28,35 +24,22 @@ func (c *Core) isOwnHelloAddress(ip, port []byte) bool {
 	if c.now.Mono < c.announceChangedAt+discoveryPeriods*c.params.PublishPeriod {
 		return true // the announced address has just changed, and older hellos may be in flight
 	}
-	var b [8]byte
-	if !bytes.Equal(port, strconv.AppendInt(b[:0], int64(c.helloPort()), 10)) {
-		return false
-	}
-	if host := c.announcedHost(); host != "" {
-		return string(ip) == host
-	}
-	return len(c.localIPs) == 0 || c.localIPs[string(ip)]
+	return hello.OwnAddress{Host: c.announcedHost(), Port: c.helloPort(), LocalIPs: c.localIPs}.Matches(ip, port)
 }
-
-// maxOwnIPs limits the local IPs that are remembered.
-const maxOwnIPs = 64
 
 // noteOwnIP remembers the local IP of a connection. Without announce-ip, hellos carry that IP, so isOwnHelloAddress must know it.
 func (c *Core) noteOwnIP(ip string) {
-	if ip == "" || c.localIPs[ip] {
+	known := hello.LocalIPs(c.localIPs)
+	if known.Add(ip) {
 		return
 	}
 	// Temporary IPv6 addresses and DHCP fill the table over time. Hellos carry only the IPs of open connections.
-	if len(c.localIPs) >= maxOwnIPs {
-		inUse := map[string]bool{}
-		for _, cn := range c.conns { // any order: the result is a set
-			inUse[cn.localIP] = true
-		}
-		maps.DeleteFunc(c.localIPs, func(old string, _ bool) bool { return !inUse[old] })
+	inUse := hello.LocalIPs{}
+	for _, cn := range c.conns { // any order: the result is a set
+		inUse[cn.localIP] = true
 	}
-	if len(c.localIPs) < maxOwnIPs {
-		c.localIPs[ip] = true
-	}
+	known.KeepOnly(inUse)
+	known.Add(ip)
 }
 
 // expireCloneWarning logs that the process with this Sentinel's run ID has stopped sending hellos.

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/sentinel/internal/hello"
 )
 
 // Another process's hellos with this Sentinel's run ID are logged once a minute, and their end once. Echoes from any
@@ -61,7 +63,7 @@ func TestOwnIPKeepsChanging(t *testing.T) {
 	w.pass(tickPeriod)
 	w.up(7000, false) // stays connected from 10.9.9.9
 	isOwn := func(ip string) bool { return w.c.isOwnHelloAddress([]byte(ip), []byte("26379")) }
-	for k := range 2 * maxOwnIPs {
+	for k := range 2 * hello.MaxLocalIPs {
 		ip := fmt.Sprintf("fd00::%x", k+1)
 		w.put(LinkUp{Link: w.to(6379, false), Local: ip})
 		require.True(t, isOwn(ip), ip)
@@ -70,5 +72,5 @@ func TestOwnIPKeepsChanging(t *testing.T) {
 		w.pass(time.Second)
 		w.pong(7000)
 	}
-	require.LessOrEqual(t, len(w.c.localIPs), maxOwnIPs)
+	require.LessOrEqual(t, len(w.c.localIPs), hello.MaxLocalIPs)
 }

@@ -15,6 +15,7 @@ import (
 	"gosentinel/sentinel/internal/hello"
 	"gosentinel/sentinel/internal/names"
 	"gosentinel/sentinel/internal/peermsg"
+	"gosentinel/sentinel/internal/ratelimit"
 	"gosentinel/sentinel/internal/scripts"
 )
 
@@ -91,7 +92,7 @@ func TestFloodOfConfigurations(t *testing.T) {
 			}
 		}
 	}
-	require.LessOrEqual(t, switches, configBurst+3)
+	require.LessOrEqual(t, switches, ratelimit.ConfigBurst+3)
 	m := r.c.byName["mm"]
 	r.wait(time.Second)
 	r.hear(helloOf(0, 5000, "10.0.0.2,7000", 4000))
@@ -272,7 +273,7 @@ func TestFloodOfForgedNames(t *testing.T) {
 	requireNames(t, r.c)
 	require.Less(t, looked, 100)
 	require.LessOrEqual(t, len(r.c.names.Entries()), looked)
-	require.LessOrEqual(t, len(m.peers), 2+peerBurst)
+	require.LessOrEqual(t, len(m.peers), 2+ratelimit.PeerBurst)
 	r.wait(time.Second)
 	es := r.step(Hello{})
 	r.c.receiveHello([]byte(helloOf(0, 0, "real.example,6379", 5)), &m.instance, false)
@@ -325,13 +326,13 @@ func TestFloodOfForgedSentinels(t *testing.T) {
 		}
 		return events
 	}
-	require.Equal(t, peerBurst+1, forge(1990))
+	require.Equal(t, ratelimit.PeerBurst+1, forge(1990))
 	for range 200 {
 		forge(1)
 		w.advance(time.Second)
 	}
 	require.Len(t, m.peers, maxPeers)
-	require.LessOrEqual(t, forge(5000), peerBurst+5)
+	require.LessOrEqual(t, forge(5000), ratelimit.PeerBurst+5)
 	require.Len(t, m.peers, maxPeers)
 	require.Equal(t, known, m.peers[:3])
 	w.advance(10 * time.Second)
@@ -406,7 +407,7 @@ func TestFloodOfMoves(t *testing.T) {
 		w.advance(time.Millisecond)
 		say(forged(i))
 	}
-	require.LessOrEqual(t, moves, moveBurst+10)
+	require.LessOrEqual(t, moves, ratelimit.MoveBurst+10)
 }
 
 // A Sentinel with an old configuration is answered where it said so, at once: it
@@ -445,7 +446,7 @@ func TestOldConfigurationIsAnsweredWhereItWasHeard(t *testing.T) {
 			w.reply(7000, "PUBLISH", resp.Int(1))
 		}
 	}
-	require.LessOrEqual(t, answers, helloReplyBurst+5)
+	require.LessOrEqual(t, answers, ratelimit.HelloReplyBurst+5)
 	w.pass(time.Second)
 	w.reply(7000, "PUBLISH", resp.Int(1))
 	require.Zero(t, hear(5), "who has what we have is not answered")

@@ -11,6 +11,7 @@ import (
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/hello"
 	"gosentinel/sentinel/internal/peermsg"
+	"gosentinel/sentinel/internal/ratelimit"
 )
 
 // findOrAddPeer returns the peer that sent h, after adding or moving it if necessary. It returns nil if the sender is
@@ -25,7 +26,8 @@ func (c *Core) findOrAddPeer(m *master, h hello.Message, from *instance) *peer {
 	case !ok:
 		return p
 	case p != nil && p.addr.Same(at):
-		p.claim, p.link.addressAnnouncedAt = addressClaim{}, c.now.Mono
+		p.claim = hello.AddressClaim{}
+		p.link.moves.RecordCurrent(c.now.Mono)
 		return p
 	case p != nil:
 		c.handlePeerMove(m, p, h, at, from)
@@ -57,7 +59,7 @@ func (c *Core) addPeerFromHello(m *master, h hello.Message, at replication.Addr,
 		}
 	}
 	// Each new peer costs an event, a disk write and a connection, so forged hellos must not add thousands.
-	if !m.newPeerLimit.Take(c.now.Mono, time.Second, peerBurst) {
+	if !m.newPeerLimit.Take(c.now.Mono, time.Second, ratelimit.PeerBurst) {
 		c.dropHello(&h, from, "new Sentinels are appearing too quickly")
 		return nil
 	}
@@ -87,12 +89,8 @@ func (c *Core) addPeerFromHello(m *master, h hello.Message, at replication.Addr,
 	return p
 }
 
-const (
-	// maxPeers limits the peers of one master. Real groups are far smaller.
-	maxPeers = 128
-	// peerBurst is how many peers of a master may be added in a burst. After that, the rate is one per second.
-	peerBurst = 64
-)
+// maxPeers limits the peers of one master. Real groups are far smaller.
+const maxPeers = 128
 
 // evictablePeer returns the peer that a new one may replace at the limit, or nil. Only a peer with no evidence of being
 // a real Sentinel qualifies, because removing a real voter would lower the majority. It must also be disconnected and
@@ -110,53 +108,26 @@ func (c *Core) evictablePeer(m *master) *peer {
 	return oldest
 }
 
-// addressClaim is a new address that hellos announce for a known peer, but that has not been accepted yet. The zero value
-// means that there is none.
-type addressClaim struct {
-	host  string
-	port  int
-	since time.Duration // since when no hello has announced a different address
-}
-
-// handlePeerMove handles a hello that announces a new address for p. Any client can publish on a server's channel, so a
-// hello there moves a proven peer only after the new address has been the only one announced for 1.5 publish periods.
-// Other moves are accepted immediately but rate-limited, because each costs an event and a disk write.
+// handlePeerMove handles a hello that announces a new address for p.
 //
 // Rule: B-430, E-6, W-28.
 func (c *Core) handlePeerMove(m *master, p *peer, h hello.Message, at replication.Addr, from *instance) {
-	// The claim is recorded even if the move is refused now, so that its age can count later.
-	if p.claim.host != h.IP || p.claim.port != h.Port {
-		p.claim = addressClaim{h.IP, h.Port, c.now.Mono}
-	}
-	isOnChannel := from != nil
-	bucket := &p.link.moves[0]
-	if !isOnChannel {
-		bucket = &p.link.moves[1] // a flood on the channels must not block a move that the peer sends directly
-	}
 	// All masters share the link, so its first user has the address that the proof is about.
-	if p.proven() && isOnChannel && !at.Same(p.link.users[0].addr) {
-		steady := 3 * c.params.PublishPeriod / 2 // a peer that has not moved sends a hello in this time
-		isNewClaim := c.now.Mono-p.claim.since < steady
-		isContradicted := c.now.Mono-p.link.addressAnnouncedAt < steady
-		if isNewClaim || isContradicted {
-			return
-		}
-	} else if !bucket.Take(c.now.Mono, time.Second, moveBurst) {
+	leavesProof := p.proven() && !at.Same(p.link.users[0].addr)
+	move := hello.Move{Host: h.IP, Port: h.Port, IsOnChannel: from != nil, LeavesProof: leavesProof}
+	if !p.link.moves.Admit(move, &p.claim, c.now.Mono, c.params.PublishPeriod) {
 		return
 	}
 	addr, ok := c.addressOrLookup(h.IP, h.Port)
 	if !ok || addr.IP == "" && p.proven() {
 		return // a working address is not given up for an unresolved name; the next hello retries
 	}
-	p.claim = addressClaim{}
+	p.claim = hello.AddressClaim{}
 	e := c.instanceEvent(&m.instance, fmt.Sprintf(" ip %s port %d for %s", h.IP, h.Port, h.RunID))
 	e.RunID = h.RunID
 	c.publishEvent(event.SentinelAddressSwitch, e, m)
 	c.movePeer(m, p, addr)
 }
-
-// moveBurst is how many moves of a peer are accepted in a burst. After that, the rate is one per second.
-const moveBurst = 2
 
 // movePeer changes p's address under every master that knows p, because those entries share one link.
 func (c *Core) movePeer(m *master, p *peer, addr replication.Addr) {
@@ -174,7 +145,7 @@ func (c *Core) movePeer(m *master, p *peer, addr replication.Addr) {
 			otherMasters++
 		}
 	}
-	p.link.addressAnnouncedAt = c.now.Mono
+	p.link.moves.RecordCurrent(c.now.Mono)
 	// The identity and the reply times of the process at the old address do not apply to the new one.
 	if isNewAddress {
 		p.link.proof, p.link.identified = peermsg.ProofNone, false

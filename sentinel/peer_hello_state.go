@@ -1,6 +1,10 @@
 package sentinel
 
-import "time"
+import (
+	"time"
+
+	"gosentinel/sentinel/internal/hello"
+)
 
 // helloState schedules the hellos that are published to an instance.
 type helloState struct {
@@ -14,11 +18,11 @@ type helloState struct {
 
 // lastHello is what a peer has announced in its hellos.
 type lastHello struct {
-	helloReceivedAt time.Duration // the time of the last hello, or of the peer's creation
-	hello           string        // its payload, to recognize a repetition; "" = process the next one in full
-	announcedConfig configuration // the master's address and config epoch in that hello
-	agreedAt        time.Duration // the last hello that named the same master as this Sentinel; never = none
-	claim           addressClaim  // a new address of the peer that is not accepted yet
+	helloReceivedAt time.Duration      // the time of the last hello, or of the peer's creation
+	hello           string             // its payload, to recognize a repetition; "" = process the next one in full
+	announcedConfig configuration      // the master's address and config epoch in that hello
+	agreedAt        time.Duration      // the last hello that named the same master as this Sentinel; never = none
+	claim           hello.AddressClaim // a new address of the peer that is not accepted yet
 }
 
 // reset stops waiting for the reply to a hello, and for the pause after an error.

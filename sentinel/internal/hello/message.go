@@ -123,10 +123,16 @@ func Names(payload []byte) (runID, master []byte) {
 	return runID, master
 }
 
+// Address returns the address that a payload claims for its sender. Like Names, it neither validates nor allocates.
+func Address(payload []byte) (ip, port []byte) {
+	ip, rest, _ := bytes.Cut(payload, []byte{','})
+	port, _, _ = bytes.Cut(rest, []byte{','})
+	return ip, port
+}
+
 // Sender returns the abbreviated run ID and the address that a payload claims. The text is untrusted.
 func Sender(payload []byte) string {
 	runID, _ := Names(payload)
-	ip, rest, _ := bytes.Cut(payload, []byte{','})
-	port, _, _ := bytes.Cut(rest, []byte{','})
+	ip, port := Address(payload)
 	return string(runID[:min(len(runID), 8)]) + " " + string(ip) + ":" + string(port)
 }
