@@ -107,25 +107,9 @@ func (l *link) commandName(command string) string {
 // Rule: C-62, B-113.
 func (c *Core) credentials(i *instance) []string {
 	if i.kind == kindPeer {
-		login := c.PeerLogin()
-		switch password := login.Password.Reveal(); {
-		case password == "":
-			return nil
-		case login.User != "":
-			return []string{login.User, password}
-		default:
-			return []string{password}
-		}
+		return c.PeerLogin().AuthArgs()
 	}
-	m := i.of
-	password := c.globalConf.ServerLogin(m.configuredName(), &m.options).Password.Reveal()
-	switch {
-	case password == "" && m.options.AuthPass == nil: // an auth-pass that is set but empty is sent
-		return nil
-	case m.options.AuthUser != nil:
-		return []string{*m.options.AuthUser, password}
-	}
-	return []string{password}
+	return c.globalConf.ServerAuthArgs(i.of.configuredName(), &i.of.options)
 }
 
 // linkUp handles an established connection. It ignores one that has been closed since, or belongs to no link.
