@@ -26,26 +26,22 @@ type nameUsers struct {
 //
 // Rule: B-1120, R-10, R-3.
 func (c *Core) addressOrLookup(host string, port int) (replication.Addr, bool) {
-	return c.addressBy(host, port, c.ipOrStartLookup)
+	addr, ok := names.ParseAddress(host, port, c.resolveHostnames)
+	if ok && addr.IP == "" {
+		c.ipOrStartLookup(host)
+		addr = c.names.Complete(addr)
+	}
+	return addr, ok
 }
 
 // cachedAddress is like addressOrLookup, but neither caches the name nor starts a lookup. It is for addresses that are only
 // compared with known ones.
 func (c *Core) cachedAddress(host string, port int) (replication.Addr, bool) {
-	return c.addressBy(host, port, c.names.IP)
-}
-
-func (c *Core) addressBy(host string, port int, ip func(host string) string) (replication.Addr, bool) {
-	if port < 0 || port > 65535 || !conf.ValidHost(host) {
-		return replication.Addr{}, false
+	addr, ok := names.ParseAddress(host, port, c.resolveHostnames)
+	if ok && addr.IP == "" {
+		addr = c.names.Complete(addr)
 	}
-	if ip, ok := conf.CanonicalIP(host); ok {
-		return replication.Addr{Host: host, IP: ip, Port: port}, true
-	}
-	if !c.resolveHostnames {
-		return replication.Addr{}, false
-	}
-	return c.names.Complete(replication.Addr{Host: host, IP: ip(host), Port: port}), true
+	return addr, ok
 }
 
 // ipOrStartLookup returns the cached IP of host. If there is none, it starts a lookup and returns "".

@@ -3,7 +3,6 @@ package sentinel
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"gosentinel/conf"
 	"gosentinel/internal/rules/membership"
@@ -18,9 +17,6 @@ import (
 //
 // Rule: M-7.
 // Departs: ADR 0002.
-
-// slowLookup is how long a lookup can be in flight before DNS counts as failing.
-const slowLookup = 200 * time.Millisecond
 
 // mayFollowIPs reports whether the Sentinels may give m's replicas an IP instead of a name. Other
 // groups get what they would get from Redis Sentinel.
@@ -43,9 +39,7 @@ func (c *Core) hasLastingIP(m *master, a replication.Addr) bool {
 // dnsFails reports whether the name of a connected server does not resolve promptly. One name is
 // enough, because a host resolves its own name without DNS.
 func (c *Core) dnsFails(m *master) bool {
-	return m.anyConnectedName(func(n *names.Entry[nameUsers]) bool {
-		return n.Failed || n.InFlight && c.now.Mono-n.StartedAt >= slowLookup
-	})
+	return m.anyConnectedName(func(n *names.Entry[nameUsers]) bool { return n.IsFailing(c.now.Mono) })
 }
 
 func (m *master) anyConnectedName(matches func(*names.Entry[nameUsers]) bool) bool {
@@ -88,7 +82,7 @@ func (c *Core) switchoverHost(r *replica, listed string) string {
 }
 
 // awaitsDNSCheck reports whether a switchover must wait for a lookup to show whether DNS works. The wait takes at most
-// slowLookup.
+// names.SlowLookup.
 func (c *Core) awaitsDNSCheck(m *master) bool {
 	if !m.mayFollowIPs() || c.dnsFails(m) {
 		return false

@@ -12,6 +12,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel/internal/names"
 )
 
 // namedGroup is one Sentinel's view of a master, the replica db2, and at most one peer. The test plays
@@ -275,7 +276,7 @@ func TestSwitchoverAvoidsFailingDNS(t *testing.T) {
 	// Only the master's lookup hangs, as on the replica's own host.
 	g.c.resolveAgain(&m.instance)
 	require.True(t, g.c.awaitsDNSCheck(m))
-	g.pass(slowLookup)
+	g.pass(names.SlowLookup)
 	require.False(t, g.c.awaitsDNSCheck(m))
 	require.True(t, g.c.switchesWithoutDNS(m))
 	require.Equal(t, "10.0.0.2", g.c.switchoverHost(r, "db2"))

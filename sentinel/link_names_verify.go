@@ -2,7 +2,6 @@ package sentinel
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"gosentinel/replication"
@@ -69,11 +68,7 @@ func (c *Core) recheckName(r *replica) {
 // awaitsLookup reports whether i's name may have moved, a lookup is in flight, and none that
 // started at or after since has returned.
 func (i *instance) awaitsLookup(since time.Duration) bool {
-	n := i.boundName
-	if n == nil || !n.InFlight || n.Unresponsive { // no result can be expected soon
-		return false
-	}
-	return n.CheckedAt < since && !i.of.hasServiceIP(i.addr) // the IP of a Service does not move
+	return i.boundName.AwaitsResult(since) && !i.of.hasServiceIP(i.addr) // the IP of a Service does not move
 }
 
 // nameUnchecked reports whether i's name has not been resolved since the connection was
@@ -99,10 +94,8 @@ func (c *Core) awaitsNames(m *master, best *replica) bool {
 // isPartialResult reports whether ips lack the address family of a working connection to the name.
 // Resolvers return one family alone when the query for the other fails, which is no move.
 func (u *nameUsers) isPartialResult(ips []string) bool {
-	isIPv6 := func(ip string) bool { return strings.Contains(ip, ":") }
 	return slices.ContainsFunc(u.instances, func(i *instance) bool {
-		hasSameFamily := func(ip string) bool { return isIPv6(ip) == isIPv6(i.addr.IP) }
-		return i.connected() && !i.sdown && !slices.ContainsFunc(ips, hasSameFamily)
+		return i.connected() && !i.sdown && !names.HasFamilyOf(ips, i.addr.IP)
 	})
 }
 
