@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"gosentinel/internal/base/invariant"
+	"gosentinel/sentinel/internal/pacing"
 )
 
 // maxCheckedNodes limits the cost of one Check. A small core is checked completely, and in a large one the checked part
@@ -73,7 +74,7 @@ func (c *Core) alignmentSlack(n node) time.Duration {
 	if !ok {
 		return 0
 	}
-	if len(c.conns) < alignMinConns/2 && len(l.users) < 2 { // a small core does not align the turns of an unshared link
+	if len(c.conns) < pacing.AlignMinConns/2 && len(l.users) < 2 { // a small core does not align the turns of an unshared link
 		return 0
 	}
 	return c.params.InfoPeriod / 20

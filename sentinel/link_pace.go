@@ -58,17 +58,7 @@ func (c *Core) sendAhead(l *link) {
 	}
 }
 
-// alignMinConns is the number of connections from which periodic commands are aligned to save wakeups.
-const alignMinConns = 64
-
-// alignDue aligns the due time of a periodic command on l with others. On a shared link those are the commands for the
-// other masters, and otherwise, if there are many links, the commands of the other links.
+// alignDue aligns the due time of a periodic command on l with others, to save wakeups.
 func (c *Core) alignDue(l *link, due, period time.Duration) time.Duration {
-	switch {
-	case len(l.users) > 1:
-		return pacing.Align(due, period, len(l.users))
-	case len(c.conns) >= alignMinConns:
-		return pacing.Align(due, period, len(c.conns)/2)
-	}
-	return due
+	return pacing.AlignOnLink(due, period, len(l.users), len(c.conns))
 }

@@ -33,20 +33,14 @@ func (c *Core) backdateSilence(l *link, d time.Duration) {
 	c.touch(l.users[0])
 }
 
-// pingPeriod returns the interval between PINGs (P in behaviour.md, section 2). A master is pinged up to ten times per
-// down-after, because the time to the next PING delays the detection of its failure.
+// pingPeriod returns the interval between PINGs (P in behaviour.md, section 2).
 //
 // Rule: R-24, W-2, G-54.
 func (l *link) pingPeriod(c *Core) time.Duration {
-	after := l.downAfter()
-	if l.users[0].kind == kindMaster {
-		after = max(100*time.Millisecond, min(after, after/10))
+	if i := l.users[0]; i.kind == kindMaster {
+		return pacing.MasterPingPeriod(c.params.PingPeriod, l.downAfter(), i.of.unreachableAfter)
 	}
-	// The time to the next PING adds to unreachable-after.
-	if m := l.watchedMaster(); m != nil {
-		after = min(after, m.unreachableAfter/2)
-	}
-	return min(c.params.PingPeriod, after)
+	return min(c.params.PingPeriod, l.downAfter())
 }
 
 // downAfter returns the smallest down-after of l's users. It is cached, because there can be thousands.
