@@ -247,16 +247,16 @@ func (l *link) due(c *Core) time.Duration {
 
 // linkTable indexes the open connections and the shared links.
 type linkTable struct {
-	conns              map[LinkID]*conn
-	peerLink           map[string]*link // by the peer's run ID (B-121)
-	lastLink           LinkID           // the last ID that was allocated
-	neededConns        int              // how many connections all links need, open or not
-	localErrorLoggedAt time.Duration    // when a local dial error was last logged; initially never
-	hostProbes         map[LinkID]*link // probe connections, each with the link whose host it tests
+	conns       map[LinkID]*conn
+	peerLink    map[string]*link // by the peer's run ID (B-121)
+	lastLink    LinkID           // the last ID that was allocated
+	neededConns int              // how many connections all links need, open or not
+	localErrors connerr.LocalErrors
+	hostProbes  map[LinkID]*link // probe connections, each with the link whose host it tests
 }
 
 func newLinkTable() linkTable {
-	return linkTable{conns: map[LinkID]*conn{}, peerLink: map[string]*link{}, hostProbes: map[LinkID]*link{}, localErrorLoggedAt: never}
+	return linkTable{conns: map[LinkID]*conn{}, peerLink: map[string]*link{}, hostProbes: map[LinkID]*link{}}
 }
 
 // nextLinkID allocates the ID of a new connection.

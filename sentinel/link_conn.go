@@ -1,11 +1,11 @@
 package sentinel
 
 import (
-	"fmt"
 	"time"
 
 	"gosentinel/internal/base/invariant"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/connerr"
 	"gosentinel/sentinel/internal/pacing"
 	"gosentinel/sentinel/internal/problems"
 )
@@ -382,18 +382,15 @@ func (l *link) pubStaleDue(c *Core) time.Duration {
 }
 
 // recordLocalDialError records that a local lack of descriptors, ports or memory prevented a connection attempt. That
-// says nothing about the instance, so it neither causes nor ends SDOWN. The warning is logged at most once a minute for
-// all links together, because the cause affects them all.
+// says nothing about the instance, so it neither causes nor ends SDOWN.
 //
 // Rule: B-310.
 // Departs: ADR 0002.
 func (c *Core) recordLocalDialError(l *link, cn *conn, reason string) {
 	l.hasLocalDialError = l.hasLocalDialError || !cn.pubsub
-	if c.localErrorLoggedAt != never && c.now.Mono-c.localErrorLoggedAt < time.Minute {
-		return
+	if c.localErrors.ShouldLog(c.now.Mono) {
+		c.warnNow(connerr.LocalErrorWarning(l.users[0].describe(c), reason))
 	}
-	c.localErrorLoggedAt = c.now.Mono
-	c.warnNow(fmt.Sprintf("Cannot open a connection to %s because of a local error: %s. This does not count as a failure of the instance", l.users[0].describe(c), reason))
 }
 
 // clearLocalDialError resumes failure detection before the attempt that follows a local dial error. Silence counts from now,
