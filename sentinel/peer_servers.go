@@ -2,13 +2,10 @@ package sentinel
 
 import (
 	"slices"
-	"strings"
 
 	"gosentinel/internal/rules/bestcopy"
-	"gosentinel/internal/wire/reply"
 	"gosentinel/internal/wire/resp"
-	"gosentinel/replication"
-	"gosentinel/sentinel/internal/hello"
+	"gosentinel/sentinel/internal/peermsg"
 )
 
 // Each Sentinel discovers replicas on its own, so a leader may not know the server that has the best copy. Before it
@@ -79,21 +76,13 @@ func (c *Core) serversReply(p *peer, v resp.Value, sent pending) {
 		return
 	}
 	known := len(m.replicas)
-	for _, row := range v.Elems[:min(len(v.Elems), replication.MaxReported)] {
-		c.learnFromPeer(m, reply.FieldsOf(row.Unfold()))
+	for _, listed := range peermsg.ParseReplicas(v) {
+		// A replica that an operator has removed with FORGET is not added again.
+		if addr, ok := c.cachedAddress(listed.Host, listed.Port); ok && !addr.Same(m.addr) && !m.isForgotten(addr) {
+			c.addListedReplica(m, listed)
+		}
 	}
 	if len(m.replicas) > known {
 		f.awaitLearnedReplicas(c.now.Mono)
-	}
-}
-
-// learnFromPeer starts monitoring the replica in one row of a peer's reply, unless an operator has removed it with
-// FORGET.
-func (c *Core) learnFromPeer(m *master, row reply.Fields) {
-	port, validPort := hello.ParsePort(row["port"])
-	addr, validHost := c.cachedAddress(row["ip"], port)
-	if validPort && validHost && !addr.Same(m.addr) && !m.isForgotten(addr) {
-		// The clone keeps the replica from holding the whole reply in memory.
-		c.addListedReplica(m, replication.Reported{Host: strings.Clone(row["ip"]), Port: port})
 	}
 }
