@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/internal/rules/lostwrites"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
@@ -39,7 +38,7 @@ func (m *master) noteOutdatedReplicas(d *decision, publishPeriod time.Duration) 
 			continue
 		}
 		// Detaching a replica resets the age of its link.
-		if isMissing && r.info.Detached() && !isOutdated(&d.replicas()[k], d.Limits) {
+		if isMissing && r.info.Detached() && !d.replicas()[k].IsOutdated(d.Limits) {
 			continue
 		}
 		m.forgetRisk(r.addr)
@@ -47,7 +46,7 @@ func (m *master) noteOutdatedReplicas(d *decision, publishPeriod time.Duration) 
 			continue
 		}
 		survivor := diagnose.Survivor{
-			IsOutdated: isOutdated(&d.replicas()[k], d.Limits), IsLinkDown: r.info.LinkDown > 0,
+			IsOutdated: d.replicas()[k].IsOutdated(d.Limits), IsLinkDown: r.info.LinkDown > 0,
 			Missed: r.missedBeforeFailure(), IsInCluster: m.shard != nil, HelloPeriod: publishPeriod,
 		}
 		if survivor.IsAtRisk() {
@@ -66,12 +65,6 @@ func (r *replica) missedBeforeFailure() time.Duration {
 	// A master that has restarted was not running for all of that time.
 	silentSince := max(r.infoAt-silence, r.of.process.startedAt)
 	return max(0, min(r.infoAt, r.of.lastResponse())-silentSince)
-}
-
-// isOutdated reports whether a replica has never synchronized, or has been disconnected for too long to count as
-// current.
-func isOutdated(r *bestcopy.Report, limits replication.Limits) bool {
-	return r.Candidate.Unsynced || r.Candidate.LinkDown > limits.MaxLinkDown
 }
 
 // noteReplacement runs when the server at addr is about to replace m. It reports a known risk, and keeps the times
@@ -103,35 +96,26 @@ func (c *Core) recordRisk(m *master, addr replication.Addr) {
 func (c *Core) observeWrites(m *master) {
 	tracker := &m.lostWrites.tracker
 	if tracker.IsNewProcess(m.info.RunID) {
-		tracker.StartTakeover(c.newTakeover(m))
+		tracker.StartTakeover(tracker.Compare(c.successorFacts(m), c.now.Mono))
 		c.reportTakeover(m)
 	}
 	tracker.ObserveMaster(m.addr, &m.info, m.infoText, c.now.Mono)
 }
 
-// newTakeover gathers the facts for comparing the new master process with its predecessor. Hellos are replicated too,
-// so it estimates their volume: a gap that they can explain is no lost write.
-func (c *Core) newTakeover(m *master) lostwrites.Takeover {
-	tracker, first := &m.lostWrites.tracker, replication.ProcessOf(&m.info)
-	if m.copies.first.RunID == first.RunID {
-		first = m.copies.first // clients may have written since it restarted
+// successorFacts gathers the facts for comparing the new master process with its predecessor.
+func (c *Core) successorFacts(m *master) lostwrites.Successor {
+	s := lostwrites.Successor{
+		Addr: m.addr, Info: &m.info, First: replication.ProcessOf(&m.info), StartedAt: m.process.startedAt,
+		KeepsBase: m.process.version.Major > 6, IsSynchronous: m.synchronous(),
+		HelloPeriod: c.params.PublishPeriod, Voters: m.voters(), Quorum: m.options.Quorum,
 	}
-	hellos := lostwrites.Hellos{Period: c.params.PublishPeriod, Sentinels: m.voters(), Reaching: m.voters()}
+	if m.copies.first.RunID == s.First.RunID {
+		s.First = m.copies.first
+	}
 	for _, command := range c.helloCommands("PUBLISH", c.helloPayload(m, m.link.cmd.localIP), hello.Clock{}) {
-		hellos.Bytes += int64(len(resp.AppendCommand(nil, command...)))
+		s.HelloBytes += int64(len(resp.AppendCommand(nil, command...)))
 	}
-	hellos.Bytes += hellos.Bytes / 4 // a peer's address may be longer, and the master adds its own pings
-	if tracker.Switch.WasUnreachable {
-		hellos.Reaching = max(0, m.voters()-m.options.Quorum)
-	}
-	isSameServer := tracker.Server.Same(m.addr)
-	return lostwrites.Takeover{
-		Former: tracker.Stream, Kept: bestcopy.OffsetIn(tracker.Stream.ReplID, &m.info), At: c.now.Mono,
-		Keys: first.Keys, AOFSize: first.AOFSize, AOFBase: m.info.AOFBaseSize, KeepsBase: m.process.version.Major > 6,
-		IsRestart:    isSameServer || m.process.startedAt > tracker.Switch.ServedUntil,
-		IsSameServer: isSameServer, IsSynchronous: m.synchronous(),
-		DivergedAt: tracker.Switch.DivergedAt, ServedUntil: tracker.Switch.ServedUntil, Hellos: hellos,
-	}
+	return s
 }
 
 // observeFormerMaster checks whether r's INFO is that of the former master. Only the return of an isolated master
