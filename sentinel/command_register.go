@@ -4,12 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"gosentinel/conf"
 	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/rules/membership"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/cmdargs"
-	"gosentinel/sentinel/internal/hello"
 	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/internal/replies"
 	"gosentinel/sentinel/internal/supervised"
@@ -34,29 +32,20 @@ func (c *Core) registerCommand(in Request) {
 	if m == nil {
 		return
 	}
-	port, validPort := hello.ParsePort(string(in.Args[4]))
-	addr, validHost := c.addressOrLookup(string(in.Args[3]), port)
-	runID := string(in.Args[5])
-	conditions, validConditions := cmdargs.ParseConditions(in.Args[6:])
-	switch {
-	case m.belongsToCluster() && m.shard == nil:
-		c.replyError(in.ID, "ERR SENTINEL REGISTER is not supported for a Redis Cluster node that is monitored as a master")
-	case !validPort || !conf.ValidRunID(runID):
-		c.replyError(in.ID, "ERR Invalid port or run ID for SENTINEL REGISTER")
-	case !validHost:
-		c.replyError(in.ID, "ERR Invalid host for SENTINEL REGISTER. A host name needs resolve-hostnames yes")
-	case !validConditions:
-		c.replyError(in.ID, "ERR syntax error")
-	default:
-		c.recordConditions(m, addr, runID, conditions)
-		role, reason := c.registerServer(m, addr, runID)
-		reply := c.groupRegistration(m)
-		reply.Role, reply.Reason, reply.Reliance = role, refusal.Text(reason), c.reliance(m, addr, runID)
-		if m.shard != nil {
-			reply.Standing, reply.MasterID = c.nodeStanding(m, addr), m.shard.owner
-		}
-		c.reply(in.ID, reply.Reply())
+	args := cmdargs.ParseRegister(in.Args[3:])
+	addr, isHostValid := c.addressOrLookup(args.Host, args.Port)
+	if rejected := args.Check(isHostValid, m.belongsToCluster() && m.shard == nil); rejected != nil {
+		c.replyError(in.ID, rejected.String())
+		return
 	}
+	c.recordConditions(m, addr, args.RunID, args.Conditions)
+	role, reason := c.registerServer(m, addr, args.RunID)
+	reply := c.groupRegistration(m)
+	reply.Role, reply.Reason, reply.Reliance = role, refusal.Text(reason), c.reliance(m, addr, args.RunID)
+	if m.shard != nil {
+		reply.Standing, reply.MasterID = c.nodeStanding(m, addr), m.shard.owner
+	}
+	c.reply(in.ID, reply.Reply())
 }
 
 // groupRegistration returns the fields of the reply that describe the group rather than the registering server.

@@ -45,3 +45,24 @@ func TestLimitOfOptions(t *testing.T) {
 	require.False(t, HasTooManyOptions(make([][]byte, 3*maxOptions)))
 	require.True(t, HasTooManyOptions(make([][]byte, 3*maxOptions+1)))
 }
+
+// Rule: K-2.28.
+func TestCheckRegister(t *testing.T) {
+	runID := strings.Repeat("a", 40)
+	for _, tc := range []struct {
+		line                    string
+		isHostValid, isLoneNode bool
+		want                    string
+	}{
+		{"h x " + runID, false, true, "not supported"},
+		{"h x " + runID, false, false, "Invalid port or run ID"},
+		{"h 1 short", true, false, "Invalid port or run ID"},
+		{"h 1 " + runID + " x", false, false, "Invalid host"},
+		{"h 1 " + runID + " x", true, false, "syntax error"},
+	} {
+		require.Contains(t, refusal.Text(ParseRegister(words(tc.line)).Check(tc.isHostValid, tc.isLoneNode)), tc.want, tc.line)
+	}
+	r := ParseRegister(words("h 1 " + runID + " CONDITION c text"))
+	require.Nil(t, r.Check(true, false))
+	require.Equal(t, []any{"h", 1, runID, map[string]string{"c": "text"}}, []any{r.Host, r.Port, r.RunID, r.Conditions})
+}
