@@ -5,7 +5,6 @@ import (
 
 	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/resp"
-	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/replies"
 	"gosentinel/sentinel/status"
@@ -44,11 +43,7 @@ func (c *Core) stepResendsAndFindings(m *master) {
 // logFindings logs each finding of m once when it appears and once when it is resolved.
 func (c *Core) logFindings(m *master) {
 	for _, line := range m.findings.log.Update(c.findings(m), c.now.Mono) {
-		level := event.LevelNotice
-		if line.IsWarning {
-			level = event.LevelWarning
-		}
-		c.logLine(level, line.Text)
+		c.logLine(line.Level, line.Text)
 	}
 }
 

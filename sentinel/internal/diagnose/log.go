@@ -1,6 +1,10 @@
 package diagnose
 
-import "time"
+import (
+	"time"
+
+	"gosentinel/sentinel/event"
+)
 
 // resolvedAfter is how long a finding must be absent before it is logged as resolved. One that comes and
 // goes faster is therefore logged only once.
@@ -20,17 +24,17 @@ type openFinding struct {
 	firstSeen, lastSeen time.Duration
 }
 
-// LogLine is a line for the Sentinel's log. If it is no warning, it is a notice.
+// LogLine is a line for the Sentinel's log.
 type LogLine struct {
-	IsWarning bool
-	Text      string
+	Level event.Level
+	Text  string
 }
 
 // Update takes the findings that hold now. It returns a line for each that has begun, and then for each that is resolved.
 func (l *Log) Update(found List, now time.Duration) (lines []LogLine) {
-	log := func(code Code, isWarning bool, text string) {
+	log := func(code Code, level event.Level, text string) {
 		if code.isLogged() {
-			lines = append(lines, LogLine{isWarning, "Finding " + code.String() + " " + text})
+			lines = append(lines, LogLine{level, "Finding " + code.String() + " " + text})
 		}
 	}
 	for k := range found {
@@ -40,12 +44,16 @@ func (l *Log) Update(found List, now time.Duration) (lines []LogLine) {
 			continue
 		}
 		l.open = append(l.open, openFinding{f.Code, f.Subject.Name, f.Text(), now, now})
-		log(f.Code, f.Code.IsWarning(), f.Subject.Name+": "+f.Text())
+		level := event.LevelNotice
+		if f.Code.IsWarning() {
+			level = event.LevelWarning
+		}
+		log(f.Code, level, f.Subject.Name+": "+f.Text())
 	}
 	rest := l.open[:0]
 	for _, f := range l.open {
 		if now-f.lastSeen >= resolvedAfter {
-			log(f.code, false, f.subject+" resolved")
+			log(f.code, event.LevelNotice, f.subject+" resolved")
 			continue
 		}
 		rest = append(rest, f)

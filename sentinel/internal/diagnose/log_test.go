@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/sentinel/event"
 )
 
 // Rule: G-7.
@@ -12,6 +14,7 @@ func TestLog(t *testing.T) {
 	finding := func(code Code, cause string) Finding {
 		return Finding{Code: code, Subject: Subject{Name: "mm"}, Cause: cause}
 	}
+	const notice, warning = event.LevelNotice, event.LevelWarning
 	var log Log
 	for _, step := range []struct {
 		name  string
@@ -19,13 +22,13 @@ func TestLog(t *testing.T) {
 		found List
 		want  []LogLine
 	}{
-		{"a warning begins", 0, List{finding(CodeHeld, "a")}, []LogLine{{true, "Finding held mm: a"}}},
+		{"a warning begins", 0, List{finding(CodeHeld, "a")}, []LogLine{{warning, "Finding held mm: a"}}},
 		{"it pauses", 50 * time.Second, nil, nil},
 		{"it returns with another text", 55 * time.Second, List{finding(CodeHeld, "b")}, nil},
 		{"events cover a replica that is down", 100 * time.Second, List{finding(CodeReplicaDown, "c")}, nil},
 		{"each setting has a line", 115 * time.Second, List{finding(CodeUnmatchedZone, "d"), finding(CodeUnmatchedZone, "e")},
-			[]LogLine{{false, "Finding unmatched-zone mm: d"}, {false, "Finding unmatched-zone mm: e"}, {false, "Finding held mm resolved"}}},
-		{"one setting is repaired", 175 * time.Second, List{finding(CodeUnmatchedZone, "e")}, []LogLine{{false, "Finding unmatched-zone mm resolved"}}},
+			[]LogLine{{notice, "Finding unmatched-zone mm: d"}, {notice, "Finding unmatched-zone mm: e"}, {notice, "Finding held mm resolved"}}},
+		{"one setting is repaired", 175 * time.Second, List{finding(CodeUnmatchedZone, "e")}, []LogLine{{notice, "Finding unmatched-zone mm resolved"}}},
 	} {
 		require.Equal(t, step.want, log.Update(step.found, step.at), step.name)
 	}
