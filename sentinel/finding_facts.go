@@ -224,11 +224,7 @@ func (r *replica) holdsOtherDataSet() bool {
 	if !r.reportedOnThisConnection() || r.role != replication.Replica || !r.info.LinkUp {
 		return false
 	}
-	own, master := &r.info, &r.of.info
-	if own.ReplID == "" || master.ReplID == "" {
-		return false
-	}
-	return own.ReplID != master.ReplID && own.ReplID != master.ReplID2 && own.ReplID2 != master.ReplID
+	return r.info.IsUnrelatedTo(&r.of.info)
 }
 
 // The functions below gather the facts for package advice.
