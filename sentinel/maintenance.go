@@ -3,7 +3,6 @@ package sentinel
 import (
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"gosentinel/conf"
@@ -14,6 +13,7 @@ import (
 	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/forwarding"
 	"gosentinel/sentinel/internal/refusal"
+	"gosentinel/sentinel/internal/replies"
 )
 
 // Maintenance suspends automatic failover of a master: this Sentinel starts none and
@@ -41,13 +41,8 @@ func (c *Core) maintenanceEffective(m *master) bool {
 }
 
 // outsideMaintenance counts the voters of m that are not known to be in maintenance.
-func (c *Core) outsideMaintenance(m *master) (n int) {
-	for _, p := range m.peers {
-		if p.countsAsVoter() && !p.ackedMaintenance() {
-			n++
-		}
-	}
-	return n
+func (c *Core) outsideMaintenance(m *master) int {
+	return m.countPeersThat(func(p *peer) bool { return p.countsAsVoter() && !p.ackedMaintenance() })
 }
 
 // ackedMaintenance reports whether p has confirmed that its master is in maintenance. Only the current connection
@@ -74,16 +69,10 @@ func (c *Core) trackMaintenance(p *peer) *delivery {
 	if d := p.maintenanceDelivery(); d != nil {
 		return d
 	}
-	m, out := p.of, &p.link.deliveries
-	state, kind, word := &m.options.Maintenance, forwarding.MaintenanceOff, "OFF"
-	if c.inMaintenance(m) {
-		kind, word = forwarding.MaintenanceOn, "ON"
-	}
-	d := &delivery{Delivery: forwarding.Delivery{SentAt: c.now.Mono, Command: forwarding.Command{
-		Kind: kind, Words: []string{"MAINTENANCE", m.clusterOrMasterName(), word},
-		Expires: m.maintenanceUntil, Stamp: state.Stamp, RunID: state.By,
-	}}}
-	out.SetMaintenance(m.clusterOrMasterName(), d)
+	m, name := p.of, p.of.clusterOrMasterName()
+	cmd := forwarding.MaintenanceCommand(name, m.options.Maintenance, c.inMaintenance(m), m.maintenanceUntil)
+	d := &delivery{Delivery: forwarding.Delivery{SentAt: c.now.Mono, Command: cmd}}
+	p.link.deliveries.SetMaintenance(name, d)
 	return d
 }
 
@@ -112,7 +101,7 @@ func (c *Core) maintenanceCommand(in Request) {
 		c.beginMaintenance(in.ID, masters, args.Duration, args.Force)
 	case args.Action == cmdargs.MaintenanceOff:
 		for _, m := range masters {
-			c.setMaintenance(m, conf.Maintenance{Stamp: c.maintenanceStamp(m), By: c.myID}, 0)
+			c.setMaintenance(m, m.options.Maintenance.Next(c.now.Wall, c.myID), 0)
 		}
 		c.awaitMaintenance(in.ID, masters)
 	case args.Action == cmdargs.MaintenanceFromPeer && len(masters) == 1:
@@ -128,13 +117,12 @@ func (c *Core) beginMaintenance(id ReqID, masters []*master, duration time.Durat
 	for _, m := range masters {
 		// Redis Sentinels ignore maintenance, and enough of them can elect a leader among themselves.
 		if unsupported := m.upstreamVoters(); unsupported >= quorum.Need(m.voters(), m.options.Quorum) && !force {
-			c.replyError(id, "ERR Maintenance would not be effective: "+itoa(unsupported)+" of "+itoa(m.voters())+
-				" Sentinels do not support it and can fail over without the others. Add FORCE to continue anyway. "+c.unsupportedPeers(m))
+			c.replyError(id, refusal.MaintenanceUnsupported{Unsupported: unsupported, Voters: m.voters(), Reasons: c.unsupportedPeers(m)}.String())
 			return
 		}
 	}
 	for _, m := range masters {
-		c.setMaintenance(m, conf.Maintenance{End: c.now.Wall + ms(duration), Stamp: c.maintenanceStamp(m), By: c.myID}, duration)
+		c.setMaintenance(m, m.options.Maintenance.Next(c.now.Wall, c.myID), duration)
 	}
 	if force {
 		c.replyOnceSaved(id)
@@ -144,15 +132,14 @@ func (c *Core) beginMaintenance(id ReqID, masters []*master, duration time.Durat
 }
 
 // unsupportedPeers names the voters of m that are not known to run gosentinel.
-func (c *Core) unsupportedPeers(m *master) string {
-	var reasons []string
+func (c *Core) unsupportedPeers(m *master) (reasons []string) {
 	for _, p := range m.peers {
 		if p.countsAsVoter() && !p.link.isGosentinel && len(reasons) < maxListedReasons {
 			_, reason := c.ackStatus(p, &delivery{})
 			reasons = append(reasons, c.peerReason(p, reason))
 		}
 	}
-	return strings.Join(reasons, ". ")
+	return reasons
 }
 
 // awaitMaintenance replies once the peers have acknowledged the new state of masters.
@@ -170,15 +157,12 @@ func (c *Core) awaitMaintenance(id ReqID, masters []*master) {
 	c.awaitAcks(w)
 }
 
-// maintenanceStamp returns the stamp for a new state. It exceeds the previous one even if the clock is behind, because
-// the highest stamp wins.
-func (c *Core) maintenanceStamp(m *master) int64 {
-	return max(c.now.Wall, m.options.Maintenance.Stamp+1)
-}
-
-// setMaintenance applies a newer maintenance state, logs the change and sends it to the peers. A duration of 0 ends
-// maintenance.
+// setMaintenance applies a newer maintenance state, logs the change and sends it to the peers. It derives the state's end
+// from duration, and 0 ends maintenance.
 func (c *Core) setMaintenance(m *master, state conf.Maintenance, duration time.Duration) {
+	if duration > 0 {
+		state.End = c.now.Wall + ms(duration)
+	}
 	was, wouldEnd := c.inMaintenance(m), m.maintenanceUntil
 	c.storeMaintenance(m, state, c.now.Mono+duration)
 	switch {
@@ -199,25 +183,17 @@ func (c *Core) setMaintenance(m *master, state conf.Maintenance, duration time.D
 	}
 }
 
-// sendMaintenance sends the current state to p with the remaining time, so that clocks
-// need not agree. TOLD is answered with OK even if the peer keeps a newer state, so the
-// acknowledgement is the peer's status, requested in the same pipeline.
+// sendMaintenance sends the current state to p, if maintenance has ever been set.
 //
 // Rule: G-82, B-440.
 func (c *Core) sendMaintenance(p *peer) {
 	m := p.of
-	state := &m.options.Maintenance
-	if state.Stamp == 0 {
+	if m.options.Maintenance.Stamp == 0 {
 		return
 	}
-	d := c.trackMaintenance(p)
-	if !d.CanSend(p.asRecipient()) {
-		return
+	if d := c.trackMaintenance(p); d.CanSend(p.asRecipient()) {
+		c.deliver(p, d, forwarding.MaintenancePipeline(m.clusterOrMasterName(), m.options.Maintenance, m.maintenanceUntil-c.now.Mono)...)
 	}
-	left := max(0, ms(m.maintenanceUntil-c.now.Mono))
-	c.deliver(p, d,
-		[]string{"SENTINEL", "MAINTENANCE", m.clusterOrMasterName(), "TOLD", strconv.FormatInt(left, 10), strconv.FormatInt(state.Stamp, 10), state.By},
-		[]string{"SENTINEL", "MAINTENANCE", m.clusterOrMasterName()})
 }
 
 // handlePeerMaintenance applies the state that a peer has sent, if it is newer than this Sentinel's. It replies OK either
@@ -227,12 +203,7 @@ func (c *Core) handlePeerMaintenance(id ReqID, m *master, args cmdargs.Maintenan
 		c.replyError(id, textNotNumber)
 		return
 	}
-	// The run ID breaks a tie, so that all Sentinels keep the same state.
-	if old := m.options.Maintenance; args.Stamp > old.Stamp || args.Stamp == old.Stamp && args.By > old.By {
-		state := conf.Maintenance{Stamp: args.Stamp, By: args.By}
-		if args.Duration > 0 {
-			state.End = c.now.Wall + ms(args.Duration)
-		}
+	if state := (conf.Maintenance{Stamp: args.Stamp, By: args.By}); state.Supersedes(m.options.Maintenance) {
 		c.setMaintenance(m, state, args.Duration)
 	}
 	c.reply(id, resp.OK)
@@ -284,47 +255,22 @@ func (c *Core) maintenanceDue(m *master) time.Duration {
 //
 // Rule: G-80, B-443.
 func (c *Core) showMaintenance(id ReqID, m *master) {
-	state, on := &m.options.Maintenance, c.inMaintenance(m)
-	known, acknowledged := 1, 1
-	var missing []string
+	state := &m.options.Maintenance
+	supportsMaintenance := func(p *peer) bool { return p.link.isGosentinel && !p.isDisplaced() && p.connected() }
+	hasAcknowledged := func(p *peer) bool { return p.countsAsVoter() && p.ackedMaintenance() }
+	reply := replies.Maintenance{
+		IsOn: c.inMaintenance(m), IsEffective: c.maintenanceEffective(m), RestartErasesData: c.restartErasesData(m),
+		Left: m.maintenanceUntil - c.now.Mono, SinceMS: c.now.Wall - state.Stamp, By: state.By,
+		Sentinels: 1 + m.countPeersThat(supportsMaintenance), Voters: m.voters(), Acknowledged: 1 + m.countPeersThat(hasAcknowledged),
+	}
 	for _, p := range m.peers {
-		if p.link.isGosentinel && !p.isDisplaced() && p.connected() {
-			known++
-		}
-		if !p.countsAsVoter() {
-			continue
-		}
-		if d := p.maintenanceDelivery(); d != nil && c.deliveryMatters(m, d) {
+		if d := p.maintenanceDelivery(); p.countsAsVoter() && d != nil && c.deliveryMatters(m, d) {
 			if ack, reason := c.ackStatus(p, d); d.IsMissing(ack) {
-				missing = append(missing, c.peerReason(p, reason))
+				reply.Unacknowledged = append(reply.Unacknowledged, c.peerReason(p, reason))
 			}
 		}
-		if p.ackedMaintenance() {
-			acknowledged++
-		}
 	}
-	since := int64(0)
-	if on {
-		since = max(0, c.now.Wall-state.Stamp)
-	} else {
-		acknowledged = 0
-	}
-	t := c.printer()
-	t.StartRow()
-	t.Str("maintenance", yesNo(on))
-	t.Int("remaining-ms", max(0, ms(m.maintenanceUntil-c.now.Mono)))
-	t.Int("since-ms", since)
-	t.Str("by", state.By)
-	t.Int("sentinels", int64(known))
-	t.Int("voters", int64(m.voters()))
-	t.Str("effective", yesNo(c.maintenanceEffective(m)))
-	t.Int("acknowledged", int64(acknowledged))
-	t.Str("unacknowledged", strings.Join(missing, ". "))
-	if c.restartErasesData(m) {
-		t.Str("restart-erases-data", "yes")
-	}
-	t.EndRow()
-	c.reply(id, t.Maps()[0])
+	c.reply(id, reply.Reply())
 }
 
 // restartErasesData reports whether the master would return empty from a restart during maintenance,
