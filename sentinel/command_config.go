@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"strconv"
 	"strings"
 
 	"gosentinel/conf"
@@ -8,13 +9,6 @@ import (
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/cmdargs"
 )
-
-func yesNo(b bool) string {
-	if b {
-		return "yes"
-	}
-	return "no"
-}
 
 // settings returns the current values of SENTINEL CONFIG.
 func (c *Core) settings() cmdargs.Settings {
@@ -52,9 +46,7 @@ func (c *Core) configSet(in Request) {
 	}
 	user, pass, announced := c.peerUser, c.peerPass, c.announceSettings()
 	c.markChanged()
-	for _, key := range change.Keys {
-		c.applySetting(key, change.To)
-	}
+	c.applySettings(change)
 	c.replyOnceSaved(in.ID)
 	if user != c.peerUser || pass != c.peerPass {
 		c.closePeerLinks()
@@ -67,24 +59,22 @@ func (c *Core) configSet(in Request) {
 	}
 }
 
-// applySetting copies the setting key from to into the core.
-func (c *Core) applySetting(key cmdargs.Key, to cmdargs.Settings) {
-	switch key {
-	case cmdargs.ResolveHostnames:
-		c.resolveHostnames = to.ResolveHostnames
-	case cmdargs.AnnounceHostnames:
-		c.setAnnounceHostnames(to.AnnounceHostnames)
-	case cmdargs.AnnounceIP:
-		c.setAnnounceIP(to.AnnounceIP)
-	case cmdargs.AnnouncePort:
-		c.announcePort = to.AnnouncePort
-	case cmdargs.SentinelUser:
-		c.peerUser = to.SentinelUser
-	case cmdargs.SentinelPass:
-		c.peerPass = to.SentinelPass
-	case cmdargs.LogLevel:
-		c.logLevel = to.LogLevel
-		c.emit(SetLogLevel{Level: c.logLevel})
+// applySettings copies the new settings into the core. Those that the command does not name have their current values.
+func (c *Core) applySettings(change cmdargs.Change) {
+	to := change.To
+	c.resolveHostnames, c.announcePort = to.ResolveHostnames, to.AnnouncePort
+	c.peerUser, c.peerPass = to.SentinelUser, to.SentinelPass
+	// The other settings have effects, which follow the order of the arguments.
+	for _, key := range change.Keys {
+		switch key {
+		case cmdargs.AnnounceHostnames:
+			c.setAnnounceHostnames(to.AnnounceHostnames)
+		case cmdargs.AnnounceIP:
+			c.setAnnounceIP(to.AnnounceIP)
+		case cmdargs.LogLevel:
+			c.logLevel = to.LogLevel
+			c.emit(SetLogLevel{Level: c.logLevel})
+		}
 	}
 }
 
@@ -118,7 +108,7 @@ func (c *Core) announcedHost() string {
 
 // announceSettings returns the settings that determine the addresses in a hello, in a form that can be compared.
 func (c *Core) announceSettings() [3]string {
-	return [...]string{c.announcedHost(), itoa(c.announcePort), yesNo(c.announceHostnames)}
+	return [...]string{c.announcedHost(), itoa(c.announcePort), strconv.FormatBool(c.announceHostnames)}
 }
 
 // setAnnounceHostnames sets announce-hostnames. That changes the form of every address that clients get and that the file

@@ -44,7 +44,7 @@ func TestMaintenanceAcknowledgements(t *testing.T) {
 			on := tc.word[0] == "ON"
 			effective := on && strings.HasSuffix(tc.want, "+OK")
 			_, fields := pairs(t, w.ask("SENTINEL", "MAINTENANCE", "mm"))
-			require.Equal(t, yesNo(effective), fields["effective"])
+			require.Equal(t, map[bool]string{true: "yes", false: "no"}[effective], fields["effective"])
 			require.Equal(t, on && !effective, w.c.overview(w.c.masters[0]).MaintenanceIneffective)
 		})
 	}
