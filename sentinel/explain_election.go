@@ -1,6 +1,9 @@
 package sentinel
 
 import (
+	"maps"
+	"slices"
+
 	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/status"
 )
@@ -25,7 +28,7 @@ func (e explainer) pendingElection() []status.Reason {
 			p.Holds = append(p.Holds, diagnose.ActiveHold{Name: hold.Name, Left: left, IsIndefinite: hold.Until >= farAway})
 		}
 	}
-	for _, id := range sortedKeys(m.election.failed) {
+	for _, id := range slices.Sorted(maps.Keys(m.election.failed)) {
 		p.Failed = append(p.Failed, c.candidateName(m, id))
 	}
 	return []status.Reason{p.Reason()}
