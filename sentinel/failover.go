@@ -10,6 +10,7 @@ import (
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/attempt"
+	"gosentinel/sentinel/internal/switchover"
 )
 
 // failoverState is the phase of a failover attempt. An attempt only moves forward, except that it may return to the
@@ -66,10 +67,10 @@ type failover struct {
 	refusedAt       time.Duration // when the refused command was sent
 
 	shardAttempt
-	switchoverProgress switchover  // the progress of a coordinated failover
-	demoteLater        bool        // the old master is demoted once a majority has the record
-	sync               syncAttempt // the leader's findings in synchronous mode
-	catchUp            catchUp     // the wait for the candidate of a planned failover (G-27)
+	switchover  switchover.Progress[LinkID] // the progress of a coordinated failover
+	demoteLater bool                        // the old master is demoted once a majority has the record
+	sync        syncAttempt                 // the leader's findings in synchronous mode
+	catchUp     switchover.CatchUp          // the wait for the candidate of a planned failover (G-27)
 }
 
 // wantsVotes reports whether this attempt sends vote requests. A leader repeats them until its promotion is
@@ -456,8 +457,8 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 		c.persistSwitchover(m)
 		return
 	}
-	if f.kind.Coordinates() || f.switchoverProgress.isRewritingConfig {
-		c.logLine(event.LevelNotice, fmt.Sprintf("Coordinated failover of '%s': switchover completed in %d ms", m.name, ms(c.now.Mono-f.switchoverProgress.since)))
+	if f.kind.Coordinates() || f.switchover.IsRewritingConfig {
+		c.logLine(event.LevelNotice, fmt.Sprintf("Coordinated failover of '%s': switchover completed in %d ms", m.name, ms(c.now.Mono-f.switchover.Since)))
 		m.assumeHandoverEnded() // its demotion needs no FAILOVER ABORT (G-35)
 	}
 	c.announcePromotion(m, r)
@@ -504,8 +505,8 @@ func (c *Core) demoteOldMaster(m *master) {
 	}
 	// The demotion takes over the pause, which ends after the writers are disconnected. When
 	// adopting, the pause may be that of a leader that died (G-24).
-	unpause := f.switchoverProgress.isPaused || f.kind.Adopts()
-	f.switchoverProgress.isPaused = false
+	unpause := f.switchover.IsPaused || f.kind.Adopts()
+	f.switchover.IsPaused = false
 	c.releaseSwitchover(m)
 	// Without a connection, repointIfStray demotes it when it returns (E-57). A cluster node demotes itself. In
 	// synchronous mode, INFO must first show which process is connected.

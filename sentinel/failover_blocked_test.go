@@ -35,9 +35,11 @@ func TestEarlyDisconnectionsAndTheirTime(t *testing.T) {
 			m.link.cmd.state, m.link.cmd.id, m.replicas[0].info.ReplID = connUp, 1, "a"
 			m.info.Clients = int64(tc.clients)
 			m.failover = failover{state: stateWaitPromotion, kind: attempt.Coordinated, promoted: m.replicas[0]}
-			h := &m.failover.switchoverProgress
-			h.isPaused, h.target, h.blocked.atPause = true, replication.PositionOf(&m.replicas[0].info), int64(tc.blocked)
-			usualLimit := m.failover.catchUpLimit()
+			h := &m.failover.switchover
+			h.RecordPause(w.now.Mono)
+			h.Accept(w.now.Mono)
+			h.ObserveInfo(replication.Master, &replication.Info{ReplID: "a", BlockedClients: int64(tc.blocked)})
+			usualLimit := h.CatchUpLimit(0)
 
 			if w.c.listAndAwaitBlockedClients(m) {
 				list := resp.Str(strings.Repeat("id=7 name= flags=b cmd=brpop\n", tc.blocked))
@@ -47,11 +49,11 @@ func TestEarlyDisconnectionsAndTheirTime(t *testing.T) {
 				w.c.clientListReply(m, list)
 			}
 			kill := none
-			if len(h.blocked.disconnect) > 0 {
-				kill = h.blocked.disconnect[0][2]
+			if len(h.Blocked.Disconnect) > 0 {
+				kill = h.Blocked.Disconnect[0][2]
 			}
 			require.Equal(t, tc.kill, kill)
-			require.Equal(t, tc.extra, m.failover.catchUpLimit()-usualLimit)
+			require.Equal(t, tc.extra, h.CatchUpLimit(0)-usualLimit)
 		})
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/failovertext"
 	"gosentinel/sentinel/internal/refusal"
+	"gosentinel/sentinel/internal/switchover"
 )
 
 // Proxies acknowledge no write from the moment a leader is elected (P-23). The
@@ -16,22 +17,6 @@ import (
 // keep moving it.
 //
 // Rule: G-27, G-28, G-29.
-
-// catchUpMargin, added to down-after, keeps the wait shorter than a proxy's default hold time, so that the writers
-// which a proxy holds get no error (P-54).
-const catchUpMargin = time.Second
-
-// catchUp is the state of that wait. The zero value is no wait.
-type catchUp struct {
-	waiting  bool
-	target   replication.Position // the master's, once it has reported it
-	runID    string               // of the master process that reported target
-	nextPoll time.Duration        // when the candidate is polled again
-	excuse   refusal.Excuse       // why a candidate is promoted without having caught up
-
-	missingBytes int64         // what the candidate lacked at the previous poll
-	progressAt   time.Duration // when that last decreased; 0 = never
-}
 
 // needsCatchUp reports whether the attempt is a plain manual failover of a master with proxies. A cluster does its own
 // catch-up, and a master that has become a replica accepts no writes.
@@ -44,13 +29,13 @@ func (c *Core) needsCatchUp(m *master) bool {
 
 // catchUpEnd is when the wait ends: when the selection times out, or before the proxies stop holding their writers.
 func (c *Core) catchUpEnd(m *master) time.Duration {
-	return min(c.selectEnd(m), m.failover.stateSince+m.downAfter+catchUpMargin)
+	return min(c.selectEnd(m), m.failover.stateSince+m.downAfter+switchover.CatchUpMargin)
 }
 
 // catchUpDue is when awaitCatchUp has work to do without an input.
 func (c *Core) catchUpDue(m *master) time.Duration {
-	if w := &m.failover.catchUp; w.waiting {
-		return c.earliestFuture(w.nextPoll, c.catchUpEnd(m))
+	if w := &m.failover.catchUp; w.IsWaiting {
+		return c.earliestFuture(w.NextPoll, c.catchUpEnd(m))
 	}
 	return farAway
 }
@@ -62,10 +47,10 @@ func (c *Core) catchUpDue(m *master) time.Duration {
 func (c *Core) recordCatchUpTarget(m *master, askedAt time.Duration) {
 	f := &m.failover
 	isSinceElection := f.state >= stateSelectSlave && askedAt >= f.electedAt
-	if !isSinceElection || f.catchUp.target.Known() || m.info.Loading || !c.needsCatchUp(m) {
+	if !isSinceElection || f.catchUp.Target.Known() || m.info.Loading || !c.needsCatchUp(m) {
 		return
 	}
-	f.catchUp.target, f.catchUp.runID = replication.PositionOf(&m.info), m.runID
+	f.catchUp.Target, f.catchUp.RunID = replication.PositionOf(&m.info), m.runID
 }
 
 // awaitCatchUp reports whether the candidate must not be promoted in this step,
@@ -75,33 +60,33 @@ func (c *Core) recordCatchUpTarget(m *master, askedAt time.Duration) {
 func (c *Core) awaitCatchUp(m *master) bool {
 	f := &m.failover
 	w := &f.catchUp
-	w.waiting = false
+	w.IsWaiting = false
 	if !c.needsCatchUp(m) {
 		return false
 	}
 	r := c.decision(m).replica()
 	// In synchronous mode, the members' offsets decide when the master is unavailable.
 	membersDecide := m.synchronous() && (m.sdown || !m.connected())
-	if r == nil || membersDecide || r.role == replication.Master || w.target.Missing(&r.info) == 0 {
+	if r == nil || membersDecide || r.role == replication.Master || w.Target.Missing(&r.info) == 0 {
 		return false
 	}
-	w.recordProgress(r, c.now.Mono)
+	w.RecordProgress(&r.info, c.now.Mono)
 	inTime := c.now.Mono < c.catchUpEnd(m)
 	gone := m.whyCannotCatchUp(r)
-	// Data that a dead master had sent may still be arriving.
-	isReceiving := w.target.Known() && r.info.LinkUp && r.info.ReplID == w.target.ReplID
 	switch {
-	case inTime && (gone == refusal.NoExcuse || isReceiving):
-		c.pollCatchUp(m, r)
+	case inTime && (gone == refusal.NoExcuse || w.IsReceiving(&r.info)):
+		if w.Continue(f.stateSince, c.now.Mono) {
+			c.requestInfoNow(&r.instance)
+		}
 		return true
 	case gone != refusal.NoExcuse && f.manualOptions.to.Port == 0 && c.anyCaughtUp(m):
 		c.logLine(event.LevelNotice, m.shortfall(r).Skipped(r.describe(c)))
 		r.tried = true
 		return c.awaitCatchUp(m)
 	case gone != refusal.NoExcuse:
-		w.excuse = gone
+		w.Excuse = gone
 	case f.manualOptions.force:
-		w.excuse = refusal.Forced
+		w.Excuse = refusal.Forced
 	default:
 		c.logLine(event.LevelWarning, m.shortfall(r).Aborted(c.now.Mono-f.stateSince))
 		c.event(event.FailoverAbortSlaveTimeout, &m.instance, "")
@@ -112,18 +97,6 @@ func (c *Core) awaitCatchUp(m *master) bool {
 	return false
 }
 
-// recordProgress extends the wait for a candidate that is catching up, but not for a stalled one.
-func (w *catchUp) recordProgress(r *replica, now time.Duration) {
-	if !w.target.Known() {
-		return
-	}
-	missing := w.target.Missing(&r.info)
-	if missing < w.missingBytes {
-		w.progressAt = now
-	}
-	w.missingBytes = missing
-}
-
 // whyCannotCatchUp returns why r cannot get the missing writes from m, or NoExcuse if it still can.
 func (m *master) whyCannotCatchUp(r *replica) refusal.Excuse {
 	w := &m.failover.catchUp
@@ -131,7 +104,7 @@ func (m *master) whyCannotCatchUp(r *replica) refusal.Excuse {
 	case m.sdown && !m.isUnreachableOnlyHere(), !m.connected() && m.link.refusedAt != never:
 		return refusal.SourceDown
 	// Catching up with a master that lost its data would erase the replica's.
-	case w.target.Known() && w.runID != m.runID, m.copies.restart.Loss.Exists() && r.info.ReplID != m.info.ReplID:
+	case w.Target.Known() && w.RunID != m.runID, m.copies.restart.Loss.Exists() && r.info.ReplID != m.info.ReplID:
 		return refusal.SourceRestarted
 	}
 	return refusal.NoExcuse
@@ -141,26 +114,16 @@ func (m *master) whyCannotCatchUp(r *replica) refusal.Excuse {
 func (c *Core) anyCaughtUp(m *master) bool {
 	d := c.decision(m)
 	for k, r := range m.replicas {
-		if m.failover.catchUp.target.Missing(&r.info) == 0 && d.eligible(k) {
+		if m.failover.catchUp.Target.Missing(&r.info) == 0 && d.eligible(k) {
 			return true
 		}
 	}
 	return false
 }
 
-// pollCatchUp polls the candidate faster than the selection does, because writers are waiting.
-func (c *Core) pollCatchUp(m *master, r *replica) {
-	f := &m.failover
-	f.catchUp.waiting = true
-	if c.now.Mono >= f.catchUp.nextPoll {
-		f.catchUp.nextPoll = c.now.Mono + replication.HandoverPoll(c.now.Mono-f.stateSince)
-		c.requestInfoNow(&r.instance)
-	}
-}
-
 // shortfall returns what r lacks of m's writes.
 func (m *master) shortfall(r *replica) failovertext.Shortfall {
-	target := m.failover.catchUp.target
+	target := m.failover.catchUp.Target
 	return failovertext.Shortfall{Master: m.name, Replica: r.name, IsKnown: target.Known(), Bytes: target.Missing(&r.info)}
 }
 
@@ -168,7 +131,7 @@ func (m *master) shortfall(r *replica) failovertext.Shortfall {
 //
 // Rule: G-28, G-29.
 func (c *Core) logShortfall(m *master, r *replica) {
-	if w := &m.failover.catchUp; w.excuse != refusal.NoExcuse && w.target.Missing(&r.info) > 0 {
-		c.logLine(event.LevelWarning, m.shortfall(r).Excused(w.excuse))
+	if w := &m.failover.catchUp; w.Excuse != refusal.NoExcuse && w.Target.Missing(&r.info) > 0 {
+		c.logLine(event.LevelWarning, m.shortfall(r).Excused(w.Excuse))
 	}
 }

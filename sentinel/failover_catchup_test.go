@@ -8,6 +8,7 @@ import (
 
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/attempt"
+	"gosentinel/sentinel/internal/switchover"
 )
 
 // When the master is lost during the wait, a replica that has its last writes is
@@ -32,7 +33,7 @@ func TestCatchUpWithoutTheMaster(t *testing.T) {
 			m, now := w.c.masters[0], w.now.Mono
 			m.sdown, m.link.refusedAt, m.proxiedUntil = false, never, now+time.Minute
 			m.failover = failover{state: stateSelectSlave, kind: attempt.Manual, stateSince: now}
-			m.failover.catchUp = catchUp{target: replication.Position{ReplID: "a", Offset: 100}, runID: m.runID}
+			m.failover.catchUp = switchover.CatchUp{Target: replication.Position{ReplID: "a", Offset: 100}, RunID: m.runID}
 			for k, r := range m.replicas {
 				r.info.ReplID, r.info.Offset, r.info.Priority, r.info.LinkUp = "a", int64(50+50*k), 1+k, false
 			}
@@ -49,17 +50,17 @@ func TestSelectionWaitsLongerForSlowServers(t *testing.T) {
 	m, now := w.c.masters[0], w.now.Mono
 	m.failover = failover{state: stateSelectSlave, stateSince: now, forced: true}
 	wait, r := &m.failover.catchUp, m.replicas[0]
-	wait.target = replication.Position{ReplID: "a", Offset: 100}
+	wait.Target = replication.Position{ReplID: "a", Offset: 100}
 	r.info.ReplID, r.info.Offset = "a", 50
-	wait.recordProgress(r, now)
-	wait.recordProgress(r, now+time.Second)
+	wait.RecordProgress(&r.info, now)
+	wait.RecordProgress(&r.info, now+time.Second)
 	require.Equal(t, now+2*time.Second, w.c.selectEnd(m), "replication has stalled")
 
 	r.info.Offset++
-	wait.recordProgress(r, now+time.Second)
+	wait.RecordProgress(&r.info, now+time.Second)
 	require.Equal(t, now+3*time.Second, w.c.selectEnd(m), "the replica is catching up")
 
-	*wait = catchUp{}
+	*wait = switchover.CatchUp{}
 	m.sdown = true
 	w.c.markFailed(m, w.c.self())
 	require.Equal(t, now+4*time.Second, w.c.selectEnd(m), "an earlier attempt has failed")

@@ -10,6 +10,7 @@ import (
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/attempt"
+	"gosentinel/sentinel/internal/switchover"
 )
 
 // In a coordinated failover, the master performs the switchover. It pauses its writers until the target replica has all
@@ -17,45 +18,8 @@ import (
 // meanwhile, the two servers continue, and another Sentinel adopts the result (G-30). A replica acknowledges its offset
 // only once a second, so the leader shortens the pause by requesting acknowledgements.
 
-// switchover is the progress of a coordinated failover. The zero value is none.
-type switchover struct {
-	step              switchoverStep
-	since             time.Duration        // when it began; TIMEOUT counts from here
-	isAccepted        bool                 // the master has replied to the command of this step
-	ackLink           LinkID               // carries REPLCONF GETACK to the target replica
-	isPaused          bool                 // the master was sent CLIENT PAUSE, and did not refuse it
-	isRewritingConfig bool                 // the target is the master now, and is rewriting its configuration
-	pausedAt          time.Duration        // when CLIENT PAUSE was last sent
-	minPauseEnd       time.Duration        // when the pause has lasted for minPause
-	target            replication.Position // the master's, as reported after the command of this step (G-36)
-	blocked           blockedClients
-
-	// roundTrip is the longest estimate for either server during this failover. The estimates can
-	// also shrink, which would move the deadline ahead of its timer.
-	roundTrip time.Duration
-}
-
-// switchoverStep is the last command that a coordinated failover has sent.
-type switchoverStep uint8
-
-const (
-	stepPausing   switchoverStep = iota // CLIENT PAUSE to the master
-	stepFailover                        // FAILOVER to the master
-	stepDemoting                        // instead of FAILOVER: SLAVEOF to the master (G-36) …
-	stepPromoting                       // … then SLAVEOF NO ONE to the replica
-)
-
-const (
-	// switchoverMargin is how far the master may exceed its TIMEOUT, which it checks only ten times a second.
-	switchoverMargin     = 500 * time.Millisecond
-	switchoverInfoPeriod = 100 * time.Millisecond // the master's INFO period during a switchover (G-18)
-	// switchoverRoundTrips covers the master's connection to the replica after the catch-up: TCP, TLS, the
-	// replication handshake, and the INFO that shows the result. That takes about eight.
-	switchoverRoundTrips = 10
-	// catchUpRoundTrips is how late the leader can learn that the replica has caught up: one to read
-	// the master's offset, one for an INFO that was already in flight, and one for the next.
-	catchUpRoundTrips = 3
-)
+// switchoverInfoPeriod is the master's INFO period during a switchover (G-18).
+const switchoverInfoPeriod = 100 * time.Millisecond
 
 // awaitsSwitchover reports whether this Sentinel has begun a switchover whose result is not known yet.
 func (f *failover) awaitsSwitchover() bool {
@@ -71,9 +35,9 @@ func (c *Core) beginSwitchover(m *master) {
 	r := f.promoted
 	invariant.That(m.infoEntryOf(r) != nil, "G-17", "switchover target %s is not listed by the master", r.name)
 	c.logLine(event.LevelNotice, fmt.Sprintf("Coordinated failover of '%s': pausing writes to switch to %s, with a timeout of %d ms", m.name, r.name, ms(f.manualOptions.timeout)))
-	f.switchoverProgress.since = c.now.Mono
+	f.switchover.Since = c.now.Mono
 	c.pauseWriters(m, pending{kind: sendFailover, inst: &m.instance})
-	f.switchoverProgress.ackLink = c.dialExtraConnection(&r.instance, r.addr, "-ack", Dial{Timeout: f.manualOptions.timeout + switchoverMargin, Mute: true})
+	f.switchover.AckLink = c.dialExtraConnection(&r.instance, r.addr, "-ack", Dial{Timeout: f.manualOptions.timeout + switchover.Margin, Mute: true})
 	c.requestInfoAfterCommand(&m.instance)
 }
 
@@ -89,19 +53,19 @@ func (c *Core) sendFailover(m *master) {
 		return
 	}
 	if m.connected() && c.confirmLeadOrAbort(m) {
-		left := max(1, ms(f.catchUpLimit()-c.now.Mono))
-		c.sendRoleChange(m, stepFailover, m.commandName("FAILOVER"), "TO", as.Host, itoa(as.Port), "TIMEOUT", itoa(int(left)))
+		left := max(1, ms(f.switchover.CatchUpLimit(f.manualOptions.timeout)-c.now.Mono))
+		c.sendRoleChange(m, switchover.FailingOver, m.commandName("FAILOVER"), "TO", as.Host, itoa(as.Port), "TIMEOUT", itoa(int(left)))
 	}
 }
 
 // sendRoleChange disconnects the blocked clients of m, sends the command that ends its role, and polls
 // both servers for the result.
-func (c *Core) sendRoleChange(m *master, step switchoverStep, cmd ...string) {
+func (c *Core) sendRoleChange(m *master, step switchover.Step, cmd ...string) {
 	f := &m.failover
 	c.assertLeadership(&f.promoted.instance)
-	f.switchoverProgress.step, f.switchoverProgress.isAccepted, f.switchoverProgress.target = step, false, replication.Position{}
+	f.switchover.RecordRoleChange(step)
 	f.sentAt = c.now.Mono
-	c.sendNow(&m.link.cmd, pending{kind: sendFailover, inst: &m.instance}, append(slices.Clip(f.switchoverProgress.blocked.disconnect), cmd)...)
+	c.sendNow(&m.link.cmd, pending{kind: sendFailover, inst: &m.instance}, append(slices.Clip(f.switchover.Blocked.Disconnect), cmd)...)
 	c.requestInfoAfterCommand(&m.instance)
 	c.requestInfoNow(&f.promoted.instance)
 }
@@ -111,22 +75,22 @@ func (c *Core) sendRoleChange(m *master, step switchoverStep, cmd ...string) {
 //
 // Rule: G-18.
 func (c *Core) requestReplicaAck(r *replica) {
-	if f := &r.of.failover; r.promoted && f.awaitsSwitchover() && f.switchoverProgress.ackLink != 0 {
-		c.emitNow(&Send{Link: f.switchoverProgress.ackLink, Cmds: [][]string{{r.of.commandName("REPLCONF"), "GETACK", "*"}}})
+	if f := &r.of.failover; r.promoted && f.awaitsSwitchover() && f.switchover.AckLink != 0 {
+		c.emitNow(&Send{Link: f.switchover.AckLink, Cmds: [][]string{{r.of.commandName("REPLCONF"), "GETACK", "*"}}})
 	}
 }
 
 // releaseSwitchover releases what a coordinated failover holds: the connection for acknowledgement requests, and the pause on the
 // master.
 func (c *Core) releaseSwitchover(m *master) {
-	h := &m.failover.switchoverProgress
-	if h.ackLink != 0 {
-		c.emitNow(Hangup{Link: h.ackLink})
-		h.ackLink = 0
+	h := &m.failover.switchover
+	if h.AckLink != 0 {
+		c.emitNow(Hangup{Link: h.AckLink})
+		h.AckLink = 0
 	}
-	if h.isPaused {
+	if h.IsPaused {
 		c.unpause(&m.instance)
-		h.isPaused = false
+		h.IsPaused = false
 	}
 }
 
@@ -136,22 +100,20 @@ func (c *Core) releaseSwitchover(m *master) {
 // Rule: G-20, G-24.
 func (c *Core) handleSwitchoverReply(m *master, v resp.Value) {
 	f := &m.failover
-	h := &f.switchoverProgress
+	h := &f.switchover
 	if !f.awaitsSwitchover() {
 		return
 	}
 	c.touch(&m.node)
 	switch {
-	case v.Kind != resp.Error && h.step == stepPausing:
-		h.isAccepted, h.minPauseEnd = true, c.now.Mono+minPause
 	case v.Kind != resp.Error:
-		f.switchoverProgress.isAccepted = true
-	case h.step == stepPausing:
+		h.Accept(c.now.Mono)
+	case h.Step == switchover.Pausing:
 		c.logLine(event.LevelWarning, fmt.Sprintf("Coordinated failover of '%s': the master refused CLIENT PAUSE, so its writers may get -READONLY and its blocked clients -UNBLOCKED. "+
 			"Allow +client|pause and +client|unpause. It replied %s", m.name, c.printableError(m.link, v.Str)))
-		h.isAccepted, h.isPaused = true, false
+		h.IsAccepted, h.IsPaused = true, false
 	default:
-		h.step = stepPausing // the rejected command changed nothing, so nothing must be undone
+		h.Step = switchover.Pausing // the rejected command changed nothing, so nothing must be undone
 		c.abortSwitchover(m, "the master replied "+c.printableError(m.link, v.Str), false)
 	}
 }
@@ -164,23 +126,16 @@ func (c *Core) handleSwitchoverReply(m *master, v resp.Value) {
 func (c *Core) applyInfoToSwitchover(m *master, askedAt time.Duration) {
 	f := &m.failover
 	c.recordCatchUpTarget(m, askedAt)
-	over := m.info.Failover <= replication.NoFailover
 	if f.awaitsSwitchover() {
-		switch h := &f.switchoverProgress; {
-		case !h.isAccepted || askedAt < f.sentAt: // this INFO may predate the command
-		case h.step == stepFailover && over && m.role == replication.Master:
+		// An earlier INFO may predate the command.
+		if askedAt >= f.sentAt && f.switchover.ObserveInfo(m.role, &m.info) {
 			c.abortSwitchover(m, textNotCaughtUp, false)
-		case h.step == stepPausing, h.step == stepDemoting && m.role == replication.Replica:
-			if !h.target.Known() {
-				h.blocked.atPause = m.info.BlockedClients
-			}
-			h.target = replication.PositionOf(&m.info)
 		}
 		return
 	}
 	switch {
 	case m.abortSentAt == never || askedAt < m.abortSentAt: // no abort is pending, or this INFO predates it
-	case over:
+	case m.info.Failover <= replication.NoFailover:
 		m.abortSentAt = never
 	default:
 		c.sendFailoverAbort(m)
@@ -194,10 +149,10 @@ func (c *Core) applyInfoToSwitchover(m *master, askedAt time.Duration) {
 func (c *Core) persistSwitchover(m *master) {
 	f := &m.failover
 	r := f.promoted
-	if f.switchoverProgress.step != stepPromoting { // that step includes the rewrite
+	if f.switchover.Step != switchover.Promoting { // that step includes the rewrite
 		c.sendOrder(&r.instance, replication.Addr{})
 	}
-	f.kind, f.switchoverProgress.isRewritingConfig = attempt.Manual, true
+	f.kind, f.switchover.IsRewritingConfig = attempt.Manual, true
 	f.promotionWasSent, f.sentAt = true, c.now.Mono
 	f.manualOptions.coordinated = false
 	r.promotionSent = sentPromotion{at: c.now.Mono, on: r.link.cmd.id, runID: r.runID}
@@ -207,23 +162,9 @@ func (c *Core) persistSwitchover(m *master) {
 
 const textNotCaughtUp = "the replica did not catch up in time"
 
-// catchUpLimit is when the replica must have caught up with the paused master.
-func (f *failover) catchUpLimit() time.Duration {
-	return f.switchoverProgress.since + f.manualOptions.timeout + f.switchoverProgress.blocked.extraTime()
-}
-
-// awaitsReplica reports whether no reply of the master is pending, so only the replica's offset is awaited.
-func (h *switchover) awaitsReplica() bool {
-	return h.isAccepted && h.blocked.listedOn == 0 && (h.step == stepPausing || h.step == stepDemoting)
-}
-
-// switchoverDeadline is when the current step times out. It allows for the round trips that the leader needs to see the
-// result.
+// switchoverDeadline is when the current step times out.
 func (f *failover) switchoverDeadline() time.Duration {
-	if f.switchoverProgress.step == stepPausing && f.switchoverProgress.awaitsReplica() {
-		return max(f.catchUpLimit()+catchUpRoundTrips*f.switchoverProgress.roundTrip, f.switchoverProgress.minPauseEnd+1)
-	}
-	return max(f.catchUpLimit(), f.sentAt) + switchoverMargin + switchoverRoundTrips*f.switchoverProgress.roundTrip
+	return f.switchover.Deadline(f.manualOptions.timeout, f.sentAt)
 }
 
 // stepSwitchover takes the next step of a coordinated failover, or aborts one that does not end.
@@ -232,12 +173,12 @@ func (f *failover) switchoverDeadline() time.Duration {
 func (c *Core) stepSwitchover(m *master) {
 	f := &m.failover
 	r := f.promoted
-	f.switchoverProgress.roundTrip = max(f.switchoverProgress.roundTrip, r.link.rtt, m.link.rtt)
+	f.switchover.ObserveRoundTrip(max(r.link.rtt, m.link.rtt))
 	gone := r.sdown || !r.connected() && r.link.refusedAt > f.sentAt
 	hasMasterSwitched := m.role == replication.Replica && m.info.Failover == replication.NoFailover && m.infoAt > f.sentAt
 	switch {
 	// The group has no master now, so the next best replica is promoted as in a plain manual failover.
-	case gone && f.switchoverProgress.step == stepFailover && hasMasterSwitched:
+	case gone && f.switchover.Step == switchover.FailingOver && hasMasterSwitched:
 		c.releaseSwitchover(m)
 		f.kind, f.manualOptions, f.promotionWasSent = attempt.Manual, failoverRequest{}, true
 		c.abandonPromotion(m, "it became unreachable after the master had switched over to it")
@@ -248,10 +189,10 @@ func (c *Core) stepSwitchover(m *master) {
 		c.continueSwitchover(m)
 	case !m.connected():
 		c.abortSwitchover(m, "the master is unreachable", true)
-	case f.switchoverProgress.awaitsReplica():
+	case f.switchover.AwaitsReplica():
 		c.abortSwitchover(m, textNotCaughtUp, false)
 	default:
-		c.abortSwitchover(m, fmt.Sprintf("timed out after %d ms", ms(c.now.Mono-f.switchoverProgress.since)), true)
+		c.abortSwitchover(m, fmt.Sprintf("timed out after %d ms", ms(c.now.Mono-f.switchover.Since)), true)
 	}
 }
 
@@ -260,19 +201,19 @@ func (c *Core) stepSwitchover(m *master) {
 // Rule: G-17, G-24, G-36, G-38.
 func (c *Core) continueSwitchover(m *master) {
 	f := &m.failover
-	h := &f.switchoverProgress
-	if c.now.Mono >= m.pauseRenewalDue() {
+	h := &f.switchover
+	if c.now.Mono >= h.PauseRenewalDue(m.connected()) {
 		c.pauseWriters(m, pending{})
 	}
 	switch {
 	case f.mustResendAlone:
 		c.promoteAlone(m)
-	case !h.isAccepted || c.now.Mono < h.minPauseEnd: // the master has not replied, or active writers may not have blocked yet
-	case h.step == stepDemoting:
+	case !h.IsAccepted || c.now.Mono < h.MinPauseEnd: // the master has not replied, or active writers may not have blocked yet
+	case h.Step == switchover.Demoting:
 		c.switchRoles(m)
-	case h.step != stepPausing: // the last command has been sent
+	case h.Step != switchover.Pausing: // the last command has been sent
 	case c.listAndAwaitBlockedClients(m), c.awaitsDNSCheck(m): // both must finish before the role changes
-	case h.isPaused && (m.failoverEndsPause() || c.switchesWithoutDNS(m)):
+	case h.IsPaused && (m.failoverEndsPause() || c.switchesWithoutDNS(m)):
 		c.switchRoles(m)
 	default:
 		c.sendFailover(m)
@@ -285,7 +226,7 @@ func (c *Core) switchoverDue(m *master) time.Duration {
 	if f.promoted.role == replication.Master {
 		return farAway
 	}
-	return min(f.switchoverDeadline(), m.pauseRenewalDue(), c.earliestFuture(f.switchoverProgress.minPauseEnd))
+	return min(f.switchoverDeadline(), f.switchover.PauseRenewalDue(m.connected()), c.earliestFuture(f.switchover.MinPauseEnd))
 }
 
 // abortSwitchover aborts a coordinated failover and leaves m as the master, undoing its demotion if necessary. abort
@@ -296,14 +237,14 @@ func (c *Core) switchoverDue(m *master) time.Duration {
 func (c *Core) abortSwitchover(m *master, why string, abort bool) {
 	f := &m.failover
 	c.logLine(event.LevelWarning, "Coordinated failover of '"+m.name+"' aborted: "+why)
-	step := f.switchoverProgress.step
-	if step == stepFailover && f.switchoverProgress.isAccepted || step == stepPromoting {
+	step := f.switchover.Step
+	if f.switchover.MayPromote() {
 		f.promoted.unconfirmedPromotion = true // it may still become a master
 	}
-	if step >= stepDemoting {
+	if step >= switchover.Demoting {
 		c.undoDemotion(m)
 	}
-	abort = abort && step == stepFailover
+	abort = abort && step == switchover.FailingOver
 	c.event(event.FailoverAbortSlaveTimeout, &m.instance, "")
 	c.endAttempt(m)
 	if abort {

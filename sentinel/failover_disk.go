@@ -8,6 +8,7 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/refusal"
+	"gosentinel/sentinel/internal/switchover"
 )
 
 // A master whose disk has stalled keeps acknowledging writes that its file lacks, and a cold start
@@ -17,42 +18,28 @@ import (
 //
 // Rule: SY-25.
 
-const (
-	// diskSwitchoverTurn separates the Sentinels' attempts. They see a stall up to one poll apart.
-	diskSwitchoverTurn = fastInfoPeriod
-	// diskSwitchoverRetry is the pause between attempts. Each election pauses the clients, so it
-	// doubles that pause, up to maxDiskSwitchoverDoublings times.
-	diskSwitchoverRetry        = 5 * time.Second
-	maxDiskSwitchoverDoublings = 6
-)
-
-// diskSwitchover is this Sentinel's progress during one stall of the master's disk.
-type diskSwitchover struct {
-	nextAt    time.Duration // 0 = no attempt is scheduled
-	elections int
-}
+// diskSwitchoverTurn separates the Sentinels' attempts. They see a stall up to one poll apart.
+const diskSwitchoverTurn = fastInfoPeriod
 
 // stepDiskSwitchover schedules and prepares a switchover while the master's disk is stalled. It needs no deadline,
 // because it runs after each INFO reply.
 func (c *Core) stepDiskSwitchover(m *master) {
 	s := &m.diskSwitchover
 	if !m.process.fsyncs.Stalled() {
-		*s = diskSwitchover{}
+		*s = switchover.DiskSchedule{}
 		return
 	}
 	if !c.wantsDiskSwitchover(m) {
-		if m.process.fsyncs.Persistent() && c.now.Mono >= s.nextAt {
-			s.nextAt = 0 // the Sentinels take turns again when the obstacle is gone
+		if m.process.fsyncs.Persistent() {
+			s.SkipTurn(c.now.Mono)
 		}
 		return
 	}
-	if s.nextAt == 0 {
-		s.nextAt = c.now.Mono + time.Duration(c.diskSwitchoverRank(m))*diskSwitchoverTurn
-	}
-	if c.now.Mono < s.nextAt || len(c.preparations) >= maxPreparations {
+	isDue := s.AwaitTurn(time.Duration(c.diskSwitchoverRank(m))*diskSwitchoverTurn, c.now.Mono)
+	if !isDue || len(c.preparations) >= maxPreparations {
 		return
 	}
-	s.nextAt = c.now.Mono + diskSwitchoverRetry
+	s.RecordPreparation(c.now.Mono)
 	c.prepareFailover(m, 0, m.diskSwitchoverRequest())
 }
 
@@ -126,9 +113,7 @@ func (c *Core) startDiskSwitchover(m *master, want failoverRequest, obstacle ref
 		c.logRoleChangeError(&m.instance, "has a stalled disk, but a coordinated failover is not possible", obstacle.String())
 		return
 	}
-	s := &m.diskSwitchover
-	s.elections++
-	s.nextAt = c.now.Mono + diskSwitchoverRetry<<min(s.elections, maxDiskSwitchoverDoublings)
+	m.diskSwitchover.RecordElection(c.now.Mono)
 	c.logCoded(event.LevelWarning, event.Event{Code: event.LogDiskSwitchover, Master: m.name},
 		fmt.Sprintf("Starting a coordinated failover of '%s', because the disk of master %s keeps delaying fsyncs", m.name, c.replicaName(m.addr)))
 	c.startRequested(m, want)

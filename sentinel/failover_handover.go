@@ -7,7 +7,7 @@ import (
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
-	"gosentinel/sentinel/internal/cmdargs"
+	"gosentinel/sentinel/internal/switchover"
 )
 
 // A master has handed over if it replicates from one of its replicas, and that successor reports the master role. The
@@ -19,10 +19,9 @@ import (
 
 // handoverState tracks a master that runs a FAILOVER command or is being made a master again.
 type handoverState struct {
-	serverFailover      replication.FailoverState // master_failover_state in the latest INFO
-	serverFailoverSince time.Duration             // when that state last changed
-	abortSentAt         time.Duration             // when FAILOVER ABORT was sent; never = no abort awaits confirmation
-	reinstated          bool                      // it was sent SLAVEOF NO ONE, and has not reported the master role yet
+	serverFailover switchover.Command
+	abortSentAt    time.Duration // when FAILOVER ABORT was sent; never = no abort awaits confirmation
+	reinstated     bool          // it was sent SLAVEOF NO ONE, and has not reported the master role yet
 }
 
 // successor returns the replica that has replaced m as the master, or nil.
@@ -113,7 +112,7 @@ func (c *Core) foreignLeaderEnd(m *master) time.Duration {
 //
 // Rule: G-37.
 func (c *Core) foreignLeaderRunsSwitchover(m *master) bool {
-	showsHandover := m.serverFailover > replication.NoFailover || c.now.Mono < m.mayBePausedUntil()
+	showsHandover := m.serverFailover.IsRunning() || c.now.Mono < m.mayBePausedUntil()
 	return showsHandover && c.now.Mono < c.foreignLeaderEnd(m)
 }
 
@@ -172,15 +171,6 @@ func (c *Core) hellosBlockedUntil(i *instance) time.Duration {
 	return i.of.ballot.HeardAt() + peerSwitchoverWindow
 }
 
-// A stuck FAILOVER pauses writers indefinitely: once the master has become a replica, only the target's reply ends it.
-// These are the limits for its two phases. The wait for a lagging replica may last longer than the longest TIMEOUT.
-//
-// Rule: G-35.
-const (
-	stuckInProgress = 5 * time.Second
-	stuckWaiting    = (cmdargs.MaxTimeout + 10000) * time.Millisecond
-)
-
 // switchoverStuckSince is from when an election is needed to end a stuck switchover of m. It is never if no recent INFO shows
 // one.
 //
@@ -194,13 +184,8 @@ func (c *Core) switchoverStuckSince(m *master) time.Duration {
 		return never
 	case c.foreignLeaderRunsSwitchover(m):
 		return never
-	case m.serverFailover == replication.FailoverInProgress:
-		return m.serverFailoverSince + stuckInProgress
-	// The leader that sent it has stopped renewing its votes, and its TIMEOUT may be long.
-	case m.serverFailover == replication.WaitingForSync && c.mayBeLeftByLeader(m):
-		return max(m.serverFailoverSince, m.ballot.HeardAt()) + stuckInProgress
-	case m.serverFailover == replication.WaitingForSync:
-		return m.serverFailoverSince + stuckWaiting
+	case m.serverFailover.IsRunning():
+		return m.serverFailover.StuckAt(c.mayBeLeftByLeader(m), m.ballot.HeardAt())
 	case c.isStranded(m):
 		return m.roleSince + adoptAfter
 	}
@@ -210,8 +195,8 @@ func (c *Core) switchoverStuckSince(m *master) time.Duration {
 // mayBeLeftByLeader reports whether the FAILOVER of m began during the attempt of a peer that has this Sentinel's
 // unfinished vote. That peer then probably sent it.
 func (c *Core) mayBeLeftByLeader(m *master) bool {
-	votedAt := m.ballot.CastAt()
-	return c.hasUnfinishedVoteForPeer(m) && m.serverFailoverSince >= votedAt && m.serverFailoverSince < votedAt+peerSwitchoverWindow
+	votedAt, since := m.ballot.CastAt(), m.serverFailover.Since()
+	return c.hasUnfinishedVoteForPeer(m) && since >= votedAt && since < votedAt+peerSwitchoverWindow
 }
 
 // endStuckSwitchover ends a stuck switchover, which releases the writers of m, and reports whether the attempt has ended. It
@@ -221,7 +206,7 @@ func (c *Core) mayBeLeftByLeader(m *master) bool {
 func (c *Core) endStuckSwitchover(m *master) bool {
 	f := &m.failover
 	stranded := c.isStranded(m)
-	isStuck := m.serverFailover > replication.NoFailover || stranded
+	isStuck := m.serverFailover.IsRunning() || stranded
 	if !isStuck || m.infoAt <= f.electedAt || c.successor(m) != nil {
 		return false
 	}
@@ -274,9 +259,7 @@ func (c *Core) selectSuccessor(m *master) {
 
 // observeHandover records the master_failover_state of an INFO reply.
 func (s *handoverState) observeHandover(state replication.FailoverState, now time.Duration) {
-	if state != s.serverFailover {
-		s.serverFailover, s.serverFailoverSince = state, now
-	}
+	s.serverFailover.Observe(state, now)
 }
 
 // confirmReinstated ends the outage when a master that was promoted again reports that role.

@@ -3,10 +3,10 @@ package sentinel
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/switchover"
 )
 
 // FAILOVER releases the writers that it held as soon as the master is a replica,
@@ -17,29 +17,10 @@ import (
 //
 // Rule: G-24.
 
-const (
-	// pauseLength is how long a pause outlives a leader that stops renewing it.
-	pauseLength  = 2 * time.Second
-	pauseRenewal = pauseLength / 4
-	// minPause is how long the master is paused before it changes its role. A replica
-	// rejects a new write even while paused, so a client is protected only if its
-	// write arrives in this time.
-	minPause = 30 * time.Millisecond
-)
-
 // pauseWriters starts or renews the pause on m. The pause is short, so that it soon expires if the leader crashes.
 func (c *Core) pauseWriters(m *master, p pending) {
-	h := &m.failover.switchoverProgress
-	h.isPaused, h.pausedAt = true, c.now.Mono
-	c.sendNow(&m.link.cmd, p, []string{m.commandName("CLIENT"), "PAUSE", itoa(int(ms(pauseLength))), "WRITE"})
-}
-
-// pauseRenewalDue is when the pause on m must be renewed.
-func (m *master) pauseRenewalDue() time.Duration {
-	if h := &m.failover.switchoverProgress; h.isPaused && m.connected() {
-		return h.pausedAt + pauseRenewal
-	}
-	return farAway
+	m.failover.switchover.RecordPause(c.now.Mono)
+	c.sendNow(&m.link.cmd, p, []string{m.commandName("CLIENT"), "PAUSE", itoa(int(ms(switchover.PauseLength))), "WRITE"})
 }
 
 // unpause ends any CLIENT PAUSE on i.
@@ -52,7 +33,7 @@ func (c *Core) unpause(i *instance) {
 // awaitsUnpause reports whether i is a former master that stays paused until it has replied to its demotion.
 func (i *instance) awaitsUnpause() bool {
 	f := &i.of.failover
-	if i.kind == kindMaster && (f.demoteLater || f.switchoverProgress.isRewritingConfig) && f.switchoverProgress.isPaused {
+	if i.kind == kindMaster && (f.demoteLater || f.switchover.IsRewritingConfig) && f.switchover.IsPaused {
 		return true
 	}
 	return slices.ContainsFunc(i.link.cmd.pending.all(), func(p pending) bool { return p.order != nil && p.order.unpause })
@@ -77,20 +58,20 @@ func (m *master) failoverEndsPause() bool {
 // Rule: G-36.
 func (c *Core) switchRoles(m *master) {
 	f := &m.failover
-	h, r := &f.switchoverProgress, f.promoted
-	if h.target.Missing(&r.info) > 0 || !m.connected() || !r.connected() || !c.confirmLeadOrAbort(m) {
+	h, r := &f.switchover, f.promoted
+	if h.Target.Missing(&r.info) > 0 || !m.connected() || !r.connected() || !c.confirmLeadOrAbort(m) {
 		return
 	}
-	if h.step == stepPausing {
+	if h.Step == switchover.Pausing {
 		as := m.infoEntryOf(r)
 		if as == nil {
 			c.abortSwitchover(m, "the replica has disconnected from the master", false)
 			return
 		}
-		c.sendRoleChange(m, stepDemoting, m.commandName("SLAVEOF"), c.switchoverHost(r, as.Host), itoa(as.Port))
+		c.sendRoleChange(m, switchover.Demoting, m.commandName("SLAVEOF"), c.switchoverHost(r, as.Host), itoa(as.Port))
 		return
 	}
-	h.step, f.promotionWasSent, f.sentAt = stepPromoting, true, c.now.Mono
+	h.Step, f.promotionWasSent, f.sentAt = switchover.Promoting, true, c.now.Mono
 	// In a transaction, CONFIG REWRITE on a slow disk would delay the confirmation beyond TIMEOUT.
 	c.sendAlone(&r.instance, replication.Addr{})
 }

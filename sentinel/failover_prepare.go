@@ -3,14 +3,13 @@ package sentinel
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
-	"gosentinel/replication"
 	"gosentinel/sentinel/internal/failovertext"
 	"gosentinel/sentinel/internal/refusal"
+	"gosentinel/sentinel/internal/switchover"
 )
 
 // Before a switchover pauses any writer, the Sentinel checks that the master and its replicas can perform it. It sends
@@ -24,10 +23,6 @@ const (
 	preparationTime = 500 * time.Millisecond
 	// maxPreparations limits the number of concurrent preparations.
 	maxPreparations = 128
-	// maxSwitchoverLag is how many bytes the target of a switchover may lag. Writers are paused until it has caught up.
-	maxSwitchoverLag = 1 << 20
-	// expectedProbeError begins the error with which a server that supports and permits FAILOVER replies to the probe.
-	expectedProbeError = "ERR FAILOVER timeout must"
 )
 
 // preparation is a failover request that waits for the servers' replies. It is a node, so that it can time out.
@@ -91,13 +86,9 @@ func (c *Core) queryOnce(p *preparation, i *instance) {
 	}
 }
 
-// sendSwitchoverProbe tests whether i permits its command of a switchover. The invalid arguments make it fail.
+// sendSwitchoverProbe tests whether i permits its command of a switchover.
 func (c *Core) sendSwitchoverProbe(i *instance) {
-	probe := []string{i.of.commandName("REPLCONF"), "GETACK"}
-	if i.kind == kindMaster {
-		probe = []string{i.of.commandName("FAILOVER"), "TIMEOUT", "0"}
-	}
-	c.sendNow(&i.link.cmd, pending{kind: sendProbe, inst: i}, probe)
+	c.sendNow(&i.link.cmd, pending{kind: sendProbe, inst: i}, switchover.Probe(i.of.commandName, i.kind == kindMaster))
 }
 
 // handleProbeReply records the reply of i to its probe in all preparations for its master. The probe is the same for each.
@@ -159,7 +150,7 @@ func (p *preparation) act(c *Core) {
 		c.replyError(p.id, refusal.CannotCoordinate{Obstacle: obstacle}.String())
 	default:
 		if p.want.coordinated && p.want.timeout == 0 {
-			p.want.timeout = p.defaultTimeout(target)
+			p.useDefaultTimeout(target)
 		}
 		c.startManualFailover(m, p.id, p.want)
 	}
@@ -188,22 +179,9 @@ func (p *preparation) hasReplied(i *instance) bool {
 	return i.infoQueriedAt >= p.startedAt && !i.infoPoll.isAwaited && (probed || !p.sendsProbes)
 }
 
-// defaultTimeout is how long writers may be paused if the request has no TIMEOUT. It is normally below down-after,
-// because a peer whose hello blocks on the paused master would otherwise mark it SDOWN. A target that refuses REPLCONF
-// acknowledges only once a second, and needs longer.
-//
-// Rule: G-17.
-func (p *preparation) defaultTimeout(target *replica) time.Duration {
-	if p.refusesAck(target) {
-		return 2 * time.Second
-	}
-	return min(time.Second, max(200*time.Millisecond, p.of.downAfter/2))
-}
-
 // refusesAck reports whether the probe showed that r rejects REPLCONF GETACK.
 func (p *preparation) refusesAck(r *replica) bool {
-	probeReply := p.probeReplies[&r.instance]
-	return strings.HasPrefix(probeReply, "NOPERM") || strings.HasPrefix(probeReply, "ERR unknown command")
+	return switchover.RefusesAck(p.probeReplies[&r.instance])
 }
 
 // evaluatePreparation returns the replica that would be promoted, or nil, and the first obstacle to a coordinated failover, or
@@ -211,39 +189,20 @@ func (p *preparation) refusesAck(r *replica) bool {
 //
 // Rule: G-12.
 func (c *Core) evaluatePreparation(p *preparation) (target *replica, obstacle refusal.Reason) {
-	m, in := p.of, &p.of.info
+	m := p.of
 	target = c.manualDecision(m, &p.want).replica()
 	if !p.want.coordinated {
 		return target, nil
 	}
-	probeReply := p.probeReplies[&m.instance]
-	switch {
-	case c.tilt:
-		return target, refusal.Tilt
-	case m.sdown || !m.connected():
-		return target, refusal.MasterDown
-	case m.role != replication.Master:
-		return target, refusal.MasterIsReplica
-	case in.Failover == replication.Untold:
-		return target, refusal.NoFailoverCommand
-	case probeReply != "" && !strings.HasPrefix(probeReply, expectedProbeError):
-		return target, refusal.ProbeRejected{Reply: probeReply}
-	case in.Failover != replication.NoFailover:
-		return target, refusal.MasterIsFailingOver
-	case target == nil:
-		return target, refusal.NoOnlineReplica
+	found := switchover.Readiness{
+		InTilt: c.tilt, MaxLag: int64(m.options.MaxLag),
+		IsMasterUp: !m.sdown && m.connected(), Role: m.role, Master: &m.info, ProbeReply: p.probeReplies[&m.instance],
 	}
-	lag, maxLag := in.MasterOffset-target.info.Offset, int64(maxSwitchoverLag)
-	if m.options.MaxLag > 0 {
-		maxLag = min(maxLag, int64(m.options.MaxLag))
+	if target != nil {
+		found.Target, found.TargetOffset = target.name, target.info.Offset
+		found.HaveReplied = p.hasReplied(&m.instance) && p.hasReplied(&target.instance)
 	}
-	switch {
-	case !p.hasReplied(&m.instance) || !p.hasReplied(&target.instance): // without both replies, the offsets could be seconds apart
-		return target, refusal.ProbeTimedOut
-	case lag > maxLag:
-		return target, refusal.Lagging{Replica: target.name, Bytes: lag}
-	}
-	return target, nil
+	return target, found.Obstacle()
 }
 
 // dryRunReply describes what the request would do. refused is the error that it would have returned, and obstacle is
@@ -254,7 +213,7 @@ func (c *Core) dryRunReply(p *preparation, target *replica, refused, obstacle re
 	m := p.of
 	d := c.manualDecision(m, &p.want)
 	run := failovertext.DryRun{
-		Refusal: refused, Obstacle: obstacle, Risk: d.Risk.String(), IsCoordinated: p.want.coordinated, Pause: minPause, HasMinReplicas: m.info.MinReplicas,
+		Refusal: refused, Obstacle: obstacle, Risk: d.Risk.String(), IsCoordinated: p.want.coordinated, Pause: switchover.MinPause, HasMinReplicas: m.info.MinReplicas,
 		Usable: c.usableSentinels(m), Voters: m.voters(), Needed: quorum.Need(m.voters(), m.options.Quorum),
 	}
 	if chosen := d.chosen(); chosen != nil {
@@ -273,4 +232,6 @@ func (c *Core) dryRunReply(p *preparation, target *replica, refused, obstacle re
 }
 
 // useDefaultTimeout sets the timeout of a request that has none of its own.
-func (p *preparation) useDefaultTimeout(target *replica) { p.want.timeout = p.defaultTimeout(target) }
+func (p *preparation) useDefaultTimeout(target *replica) {
+	p.want.timeout = switchover.DefaultTimeout(p.of.downAfter, p.refusesAck(target))
+}

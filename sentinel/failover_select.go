@@ -296,7 +296,7 @@ func (c *Core) infoWaitEnd(m *master) time.Duration {
 // selectEnd is when the attempt is aborted if no server could be selected.
 func (c *Core) selectEnd(m *master) time.Duration {
 	f := &m.failover
-	end := max(f.stateSince, f.catchUp.progressAt) + selectionTimeout
+	end := max(f.stateSince, f.catchUp.ProgressAt) + selectionTimeout
 	// An earlier attempt in this outage may have failed only because the servers reply slowly.
 	if m.sdown && m.election.failed[c.self()] {
 		end += selectionTimeout

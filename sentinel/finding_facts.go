@@ -98,8 +98,8 @@ func (c *Core) masterFacts(m *master) diagnose.Master {
 		HasNoGoodReplica: m.rejectsWrites(), HasRejectedWrites: m.hasRejectedWrites(), HasPausedWrites: c.hasPausedWrites(m),
 		IsLoading: m.loading(), Loss: m.copies.restart.Finding(c.now.Mono),
 	}
-	if m.serverFailover > replication.NoFailover {
-		f.FailoverCommandFor = c.now.Mono - m.serverFailoverSince
+	if m.serverFailover.IsRunning() {
+		f.FailoverCommandFor = c.now.Mono - m.serverFailover.Since()
 	}
 	if c.inMaintenance(m) && m.restartedUnassigned() && c.isHeldByMaintenance(m) {
 		f.IsUnassigned = true

@@ -9,6 +9,7 @@ import (
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/names"
+	"gosentinel/sentinel/internal/switchover"
 )
 
 // This file decides whether a replica follows its master by name or by IP. A server blocks while it
@@ -55,7 +56,7 @@ func (c *Core) replicaofHost(i *instance, to replication.Addr) string {
 		return shown
 	}
 	// FAILOVER has connected the old master by name, and writes may be waiting for that link.
-	if i.kind == kindMaster && m.failover.switchoverProgress.step == stepFailover {
+	if i.kind == kindMaster && m.failover.switchover.Step == switchover.FailingOver {
 		return shown
 	}
 	if c.dnsFails(m) {

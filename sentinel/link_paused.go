@@ -7,6 +7,7 @@ import (
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/clientpause"
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/internal/switchover"
 )
 
 // CLIENT PAUSE WRITE blocks PUBLISH, and with it every later command on that connection: PING, INFO
@@ -107,7 +108,7 @@ func (c *Core) replacePausedConnection(l *link) {
 		switch {
 		case p.kind == sendProbe:
 			c.sendSwitchoverProbe(i)
-		case p.kind == sendFailover && f.awaitsSwitchover() && f.switchoverProgress.step == stepPausing:
+		case p.kind == sendFailover && f.awaitsSwitchover() && f.switchover.Step == switchover.Pausing:
 			c.pauseWriters(i.of, pending{kind: sendFailover, inst: i})
 		}
 	}

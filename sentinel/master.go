@@ -13,6 +13,7 @@ import (
 	"gosentinel/sentinel/internal/hello"
 	"gosentinel/sentinel/internal/outage"
 	"gosentinel/sentinel/internal/ratelimit"
+	"gosentinel/sentinel/internal/switchover"
 	"gosentinel/sentinel/status"
 )
 
@@ -90,7 +91,7 @@ type master struct {
 
 	saved *conf.Master // cached record for Durable; nil = it must be rebuilt
 
-	diskSwitchover diskSwitchover
+	diskSwitchover switchover.DiskSchedule
 	failback       failbackState
 	priorities     []serverPriority
 }

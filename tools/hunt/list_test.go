@@ -279,19 +279,19 @@ var defects = []defect{
 		{"replication/reject.go", "case l.MaxLag > 0 &&", "case false &&"},
 	}},
 	{name: "promise is enough", transcript: "coordinated.txt", shows: `-role-change slave 10\.0\.0\.1:6379 .* is master`, edits: []edit{
-		{"sentinel/failover_coordinated.go", "f.switchoverProgress.isAccepted = true", "f.switchoverProgress.isAccepted = true\n\t\tc.sendOrder(&f.promoted.instance, replication.Addr{})"},
+		{"sentinel/failover_coordinated.go", "h.Accept(c.now.Mono)", "h.Accept(c.now.Mono)\n\t\tif h.Step != switchover.Pausing {\n\t\t\tc.sendOrder(&f.promoted.instance, replication.Addr{})\n\t\t}"},
 	}},
 	{name: "no ABORT", transcript: "coordinated-target-hangs.txt", shows: `failover-in-progress offset`, edits: []edit{
 		{"sentinel/failover_coordinated.go", "	if abort {", "	if false {"},
 	}},
 	{name: "no end of a FAILOVER that hangs", transcript: "coordinated-both-die.txt", shows: `longest answer took 2\d`, edits: []edit{
-		{"sentinel/failover_handover.go", "return m.serverFailoverSince + stuckInProgress", "return never"},
+		{"sentinel/internal/switchover/command.go", "return c.since + stuckInProgress", "return -1 << 60"},
 	}},
 	{name: "hellos wait at a master that hands over", transcript: "coordinated-both-die.txt", shows: `\+17\.\d+s < s1: SUBSCRIBE`, edits: []edit{
 		{"sentinel/peer_hello.go", "if i.kind != kindPeer && c.mayBlockHellos(i) {", "if false {"},
 	}},
 	{name: "probe by an ABORT", transcript: "coordinated.txt", shows: `FAILOVER ABORT`, edits: []edit{
-		{"sentinel/failover_prepare.go", `"TIMEOUT", "0"`, `"ABORT"`},
+		{"sentinel/internal/switchover/readiness.go", `"TIMEOUT", "0"`, `"ABORT"`},
 	}},
 	{name: "no order lies in wait", transcript: "hang.txt", shows: `slave 10.0.0.1:6379 .* new reported role is master`, edits: []edit{
 		{"sentinel/failover.go", "if m.link.cmd.state == connClosed || m.isClusterNode() || ", "if m.sdown || !m.connected() || m.isClusterNode() || "},
