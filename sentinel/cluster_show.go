@@ -107,7 +107,7 @@ func (c *Core) showCluster(rc *redisCluster) resp.Value {
 		member := rc.members.At(i.addr)
 		reply.Nodes = append(reply.Nodes, replies.ClusterNode{
 			Address: c.replicaName(i.addr), Host: c.hostOf(i), Shard: i.of.name, Role: i.role, Sight: c.nodeLiveness(i), Node: rc.nodeAt(i.addr),
-			Offset: i.masterOffset(), CurrentEpoch: member.State.CurrentEpoch, MayServePartially: member.MayServePartially,
+			Offset: i.info.OwnOffset(), CurrentEpoch: member.State.CurrentEpoch, MayServePartially: member.MayServePartially,
 			IsLinkDown: i.kind == kindReplica && i.info.Role == replication.Replica && !i.info.LinkUp,
 		})
 	})

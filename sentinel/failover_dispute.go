@@ -2,7 +2,9 @@ package sentinel
 
 import (
 	"fmt"
+	"slices"
 
+	"gosentinel/internal/rules/dispute"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/problems"
@@ -38,21 +40,18 @@ func (c *Core) noteConflictingHello(m *master, p *peer) {
 
 // stillDisputed reports whether a peer still announces another master in this Sentinel's config epoch.
 func (m *master) stillDisputed() bool {
-	for _, p := range m.peers {
-		if p.disputeAt != never && !p.isDisplaced() && p.announcedConfig.epoch == m.configEpoch && !p.announcedConfig.addr.Same(m.addr) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(m.peers, func(p *peer) bool {
+		return p.disputeAt != never && !p.isDisplaced() && p.announcedConfig.epoch == m.configEpoch && !p.announcedConfig.addr.Same(m.addr)
+	})
 }
 
-// resolveDispute ends an attempt that was elected to settle a dispute. It announces the address that bestClaim
+// resolveDispute ends an attempt that was elected to settle a dispute. It announces the address that dispute.Settle
 // selects in the new epoch, which every peer then accepts. No server is promoted.
 //
 // Rule: E-80.
 // Departs: ADR 0002.
 func (c *Core) resolveDispute(m *master) {
-	best, awaited := c.bestClaim(m)
+	best, awaited := dispute.Settle(m.disputeClaims(), m.failover.electedAt)
 	switch {
 	case awaited && c.now.Mono < c.selectEnd(m):
 		return
@@ -64,7 +63,7 @@ func (c *Core) resolveDispute(m *master) {
 		}
 		return
 	}
-	to := best.addr
+	to := best.Addr
 	if to.Same(m.addr) {
 		c.confirmMaster(m)
 		return
@@ -87,66 +86,32 @@ func (c *Core) confirmMaster(m *master) {
 	c.broadcastHello(m)
 }
 
-// claim is an instance that is announced as the master, and the number of voters that announce it in this Sentinel's
-// config epoch.
-type claim struct {
-	i     *instance
-	votes int
-}
-
-// bestClaim selects the instance on which to settle a dispute, or nil. It prefers servers that report the master
-// role. If every announced server is known to be a replica, it selects one of those, because Sentinels that agree can
-// fail over from there. awaited says that a connected server has not sent INFO since the election, so the result may
-// change.
-//
-// Rule: E-80.
-func (c *Core) bestClaim(m *master) (best *instance, awaited bool) {
-	var masters, others claim
-	hasUnreported := false
-	consider := func(addr replication.Addr) {
-		i, votes := m.instanceAt(addr), m.countAnnouncers(addr)
-		switch {
-		case i == nil || !i.connected() || i.infoAt <= m.failover.electedAt:
-			awaited = awaited || i != nil && i.connected()
-			// A server without fresh INFO may be the only master, so no replica is selected in its place.
-			hasUnreported = hasUnreported || votes > 0
-		case i.info.Role == replication.Master:
-			masters.keepBetter(i, votes)
-		case votes > 0:
-			others.keepBetter(i, votes)
-		}
-	}
-	consider(m.addr)
+// disputeClaims returns the servers that this Sentinel and its peers announce as the master.
+func (m *master) disputeClaims() []dispute.Claim {
+	claims := []dispute.Claim{m.disputeClaim(m.addr)}
 	for _, p := range m.peers {
 		if !p.isDisplaced() {
-			consider(p.announcedConfig.addr)
+			claims = append(claims, m.disputeClaim(p.announcedConfig.addr))
 		}
 	}
-	if masters.i == nil && !hasUnreported {
-		return others.i, awaited
-	}
-	return masters.i, awaited
+	return claims
 }
 
-// keepBetter replaces c if i has more votes, or as many and wins the tie-break.
-//
-// Rule: E-80.
-func (c *claim) keepBetter(i *instance, votes int) {
-	if c.i == nil || votes > c.votes || votes == c.votes && i.claimsBetter(c.i) {
-		*c = claim{i, votes}
+func (m *master) disputeClaim(addr replication.Addr) dispute.Claim {
+	claim := dispute.Claim{Votes: m.countAnnouncers(addr)}
+	if i := m.instanceAt(addr); i != nil && i.connected() {
+		claim.Addr, claim.Info, claim.InfoAt = i.addr, &i.info, i.infoAt
 	}
+	return claim
 }
 
 // countAnnouncers counts the voters, including this Sentinel, that announce addr in its config epoch.
 func (m *master) countAnnouncers(addr replication.Addr) int {
-	n := 0
+	n := m.countPeersThat(func(p *peer) bool {
+		return !p.isDisplaced() && p.announcedConfig.epoch == m.configEpoch && p.announcedConfig.addr.Same(addr)
+	})
 	if addr.Same(m.addr) {
 		n++
-	}
-	for _, p := range m.peers {
-		if !p.isDisplaced() && p.announcedConfig.epoch == m.configEpoch && p.announcedConfig.addr.Same(addr) {
-			n++
-		}
 	}
 	return n
 }
@@ -160,15 +125,6 @@ func (m *master) instanceAt(addr replication.Addr) *instance {
 		return &r.instance
 	}
 	return nil
-}
-
-// claimsBetter breaks a tie. The higher offset loses less data, and the smaller address makes the result
-// deterministic.
-func (i *instance) claimsBetter(o *instance) bool {
-	if a, b := i.masterOffset(), o.masterOffset(); a != b {
-		return a > b
-	}
-	return replication.Join(i.addr.Host, i.addr.Port) < replication.Join(o.addr.Host, o.addr.Port)
 }
 
 // endSettledDispute ends the dispute once no peer announces a conflicting address.

@@ -158,7 +158,7 @@ func (c *Core) handleServerProbeReply(in *Answer) {
 	if v := in.Value; v.Kind == resp.Bulk || v.Kind == resp.Verbatim {
 		var all replication.Info
 		all.Read(v.Str)
-		g.listsMaster = listsOnline(&all, g.of.addr)
+		g.listsMaster = all.ListsOnline(g.of.addr)
 		// The text can have any size, so only copies of the fields in use are kept.
 		g.info = replication.Info{
 			Role: all.Role, RunID: strings.Clone(all.RunID), ReplID: strings.Clone(all.ReplID), ReplID2: strings.Clone(all.ReplID2),

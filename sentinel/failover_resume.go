@@ -33,7 +33,3 @@ func (m *master) turnedMaster(r *replica) bool {
 	reported := r.role == replication.Master && !r.isClusterNode() && r.infoAt > m.failover.electedAt
 	return reported && r.roleSince > m.sdownSince && (m.election.votedForOther || r.unconfirmedPromotion)
 }
-
-// masterOffset is i's replication offset in either role. INFO reports it in different fields for masters and
-// replicas.
-func (i *instance) masterOffset() int64 { return max(i.info.MasterOffset, i.info.Offset) }

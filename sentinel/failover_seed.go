@@ -2,7 +2,6 @@ package sentinel
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"gosentinel/internal/rules/bestcopy"
@@ -117,9 +116,4 @@ func (m *master) replacedSeedTime() time.Duration {
 		return never
 	}
 	return farAway
-}
-
-// listsOnline reports whether a master's INFO lists the server at addr as an online replica.
-func listsOnline(in *replication.Info, addr replication.Addr) bool {
-	return slices.ContainsFunc(in.Replicas, func(r replication.Reported) bool { return r.Online && isReportedAs(addr, &r) })
 }

@@ -171,20 +171,7 @@ func (m *master) confirmsReplica(r *replica) bool {
 }
 
 // infoEntryOf is r's entry in m's INFO, or nil.
-func (m *master) infoEntryOf(r *replica) *replication.Reported {
-	for k := range m.info.Replicas {
-		rep := &m.info.Replicas[k]
-		if isReportedAs(r.addr, rep) {
-			return rep
-		}
-	}
-	return nil
-}
-
-// isReportedAs reports whether an entry in a master's INFO names addr, by IP or by host name.
-func isReportedAs(addr replication.Addr, rep *replication.Reported) bool {
-	return rep.Port == addr.Port && (addr.HasIP(rep.Host) || equalFold(rep.Host, addr.Host))
-}
+func (m *master) infoEntryOf(r *replica) *replication.Reported { return m.info.EntryOf(r.addr) }
 
 // streamsTo reports whether m lists r as online.
 func (m *master) streamsTo(r *replica) bool {
@@ -217,12 +204,9 @@ func (c *Core) followsAlias(m *master, r *replica) bool {
 //
 // Rule: R-24, E-80.
 func (c *Core) outvoted(m *master) bool {
-	others := 0
-	for _, p := range m.peers {
-		if c.hasCurrentHello(p) && p.announcedConfig.epoch == m.configEpoch && p.announcedConfig.addr.Host != "" && !p.announcedConfig.addr.Same(m.addr) {
-			others++
-		}
-	}
+	others := m.countPeersThat(func(p *peer) bool {
+		return c.hasCurrentHello(p) && p.announcedConfig.epoch == m.configEpoch && p.announcedConfig.addr.Host != "" && !p.announcedConfig.addr.Same(m.addr)
+	})
 	return others >= quorum.Majority(m.voters())
 }
 
