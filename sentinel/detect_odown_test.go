@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/internal/rules/promotion"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 )
@@ -227,19 +228,19 @@ func TestLeadershipIsCheckedAgain(t *testing.T) {
 		return w, m
 	}
 	w, m := lead()
-	require.Equal(t, leadershipHeld, w.c.checkLeadership(m))
+	require.Equal(t, promotion.Held, w.c.checkLeadership(m))
 	m.ballot.CastSelf(w.now.Mono, 2, "another")
-	require.Equal(t, leadershipSuperseded, w.c.checkLeadership(m))
+	require.Equal(t, promotion.Superseded, w.c.checkLeadership(m))
 
 	w, m = lead()
 	m.configEpoch = 1
-	require.Equal(t, leadershipSuperseded, w.c.checkLeadership(m))
+	require.Equal(t, promotion.Superseded, w.c.checkLeadership(m))
 
 	w, m = lead()
 	for _, p := range m.peers {
 		p.voteReply.sentAt = w.now.Mono - time.Second
 	}
-	require.Equal(t, leadershipPending, w.c.checkLeadership(m), "no vote is fresh: they must be requested again first")
+	require.Equal(t, promotion.Unproven, w.c.checkLeadership(m), "no vote is fresh: they must be requested again first")
 }
 
 // A Sentinel starts no election while it cannot receive the requests of a better-ranked peer, nor before its slot

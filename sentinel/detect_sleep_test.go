@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/internal/rules/promotion"
 	"gosentinel/quorum"
 	"gosentinel/sentinel/internal/attempt"
 )
@@ -42,7 +43,7 @@ func TestSuspendedMachine(t *testing.T) {
 	r.c.handleSuspension(time.Second)
 	require.False(t, r.c.tilt)
 	require.Equal(t, 1, r.c.freshVotes(m))
-	require.Equal(t, leadershipPending, r.c.checkLeadership(m))
+	require.Equal(t, promotion.Unproven, r.c.checkLeadership(m))
 	require.True(t, p.reportsDown(r.c), "it is not that old")
 	require.Zero(t, p.link.silence(r.c), "its reply may have been lost meanwhile")
 

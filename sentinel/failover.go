@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/internal/base/invariant"
 	"gosentinel/internal/rules/bestcopy"
+	"gosentinel/internal/rules/promotion"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
@@ -206,55 +207,23 @@ func (c *Core) becomeLeader(m *master) {
 	c.touch(&m.node)
 }
 
-// leadership says whether this Sentinel may take the next irreversible step.
-type leadership uint8
-
-const (
-	leadershipHeld       leadership = iota // it may
-	leadershipPending                      // not yet: its votes are stale or its disk is stalled
-	leadershipSuperseded                   // another leader or configuration has replaced this attempt
-	leadershipExpired                      // its votes were not renewed before the voters' locks ended
-)
-
 // checkLeadership checks that this Sentinel is still the leader. It runs before each promotion, because a stall or a
 // partition since the election may have let the voters elect another one.
 //
 // Rule: E-34, E-42, E-60, E-64.
-func (c *Core) checkLeadership(m *master) leadership {
+func (c *Core) checkLeadership(m *master) promotion.Leadership {
 	f := &m.failover
-	// This applies to a forced failover too: peers ignore a configuration that is not newer than theirs (E-60).
-	if f.epoch <= m.configEpoch {
-		return leadershipSuperseded
-	}
-	if c.disk.Stalled {
-		return leadershipPending // the new configuration could not be saved, and so not announced
-	}
-	if m.ballot.Epoch != f.epoch || m.ballot.Vote != c.self() {
-		return leadershipSuperseded // this Sentinel has voted again, and that candidate may promote a replica
-	}
-	// In a forced failover, the operator's decision replaces the votes.
-	if f.forced {
-		return leadershipHeld
-	}
-	if c.freshVotes(m) >= m.votesNeeded() {
-		return leadershipHeld
-	}
-	// Stale votes are requested again. The attempt is lost only if so many voters have chosen another candidate that
-	// the rest cannot suffice.
-	lost := 0
-	for _, p := range m.peers {
-		if p.voteReply.kind == quorum.VoteForOther {
-			lost++
-		}
-	}
-	switch {
-	case m.voters()-lost < m.votesNeeded():
-		return leadershipSuperseded
-	// From then on, a repeated request no longer extends a voter's lock (E-11).
-	case c.now.Mono >= c.leadershipEnd(m):
-		return leadershipExpired
-	}
-	return leadershipPending
+	lost := m.countPeersThat(func(p *peer) bool { return p.voteReply.kind == quorum.VoteForOther })
+	return promotion.Mandate{
+		IsOutdated:     f.epoch <= m.configEpoch,
+		IsDiskStalled:  c.disk.Stalled,
+		HasVotedAgain:  m.ballot.Epoch != f.epoch || m.ballot.Vote != c.self(),
+		IsForced:       f.forced,
+		FreshVotes:     c.freshVotes(m),
+		NeededVotes:    m.votesNeeded(),
+		PossibleVotes:  m.voters() - lost,
+		HaveLocksEnded: c.now.Mono >= c.leadershipEnd(m),
+	}.Check()
 }
 
 // leadershipEnd is when a leader without fresh votes must abort.
@@ -275,14 +244,14 @@ func (c *Core) leadershipDue(m *master) time.Duration {
 // attempt, so after false the caller must not assume that one is in progress.
 func (c *Core) confirmLeadOrAbort(m *master) bool {
 	switch c.checkLeadership(m) {
-	case leadershipHeld:
+	case promotion.Held:
 		return true
-	case leadershipSuperseded:
+	case promotion.Superseded:
 		c.event(event.FailoverAbortNotElected, &m.instance, "")
 		c.endAttempt(m)
 		// Losing to another leader is not a failure, so it causes no backoff and does not lower this Sentinel's rank.
 		m.election.pauseBriefly(c.now.Mono)
-	case leadershipExpired:
+	case promotion.Expired:
 		c.abortForExpiredVotes(m)
 	}
 	return false
@@ -453,7 +422,7 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 		c.abandonPromotion(m, "its data changed after it was selected")
 		return
 	}
-	if f.kind.Coordinates() && c.checkLeadership(m) == leadershipHeld {
+	if f.kind.Coordinates() && c.checkLeadership(m) == promotion.Held {
 		c.persistSwitchover(m)
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"gosentinel/internal/rules/promotion"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/switchover"
@@ -81,7 +82,7 @@ func (c *Core) switchRoles(m *master) {
 //
 // Rule: G-36.
 func (c *Core) undoDemotion(m *master) {
-	if m.link.cmd.state == connClosed || c.checkLeadership(m) != leadershipHeld {
+	if m.link.cmd.state == connClosed || c.checkLeadership(m) != promotion.Held {
 		return // the next leader finds the master stranded and restores it
 	}
 	c.assertLeadership(&m.instance)

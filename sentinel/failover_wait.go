@@ -132,7 +132,7 @@ func (c *Core) mayConfirm(m *master, r *replica) bool {
 	if r.restartedSincePromotion() {
 		return false
 	}
-	return !c.isLate(r) || c.checkLeadership(m) == leadershipHeld
+	return !c.isLate(r) || c.checkLeadership(m) == promotion.Held
 }
 
 // acceptLatePromotion returns to an abandoned replica that has become a master before its replacement.

@@ -105,7 +105,7 @@ var defects = []defect{
 `},
 	}},
 	{name: "no lease", ci: true, transcript: "leader-cut-off.txt", shows: ` [1-9] begun after a later leader`, edits: []edit{
-		{"sentinel/failover.go", "if c.freshVotes(m) >= m.votesNeeded() {", "if true {"},
+		{"sentinel/failover.go", "c.freshVotes(m),", "m.votesNeeded(),"},
 	}},
 	{name: "bind shorter than lease", transcript: "leader-cut-briefly.txt", shows: ` [1-9] begun after a later leader`, edits: []edit{
 		{"quorum/timing.go", "return min(leaseBase, t.Election()/4) + 2*r", "return 2 * r"},
