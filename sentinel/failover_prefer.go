@@ -1,9 +1,6 @@
 package sentinel
 
 import (
-	"slices"
-	"strings"
-
 	"gosentinel/sentinel/internal/names"
 )
 
@@ -21,49 +18,23 @@ const candidateNever = "never"
 // candidateSetting returns the value of the candidate setting for r, or "".
 func (c *Core) candidateSetting(r *replica) string { return c.candidateSettingOf(&r.instance) }
 
-// candidateSettingOf returns the value of the candidate setting for any server, or "". If several lines match, "never" wins,
-// then the line with the host by which r is known, then the first.
-func (c *Core) candidateSettingOf(r *instance) (word string) {
-	for _, p := range r.of.options.Candidates {
-		switch host, _ := names.CandidateHost(p); {
-		case !c.names.IsCandidate(p, r.addr):
-		case p.Value == candidateNever:
-			return candidateNever
-		case word == "" || equalFold(host, r.addr.Host):
-			word = p.Value
-		}
-	}
-	return word
+// candidateSettingOf returns the value of the candidate setting for any server, or "".
+func (c *Core) candidateSettingOf(i *instance) string {
+	return c.names.CandidateSetting(i.of.options.Candidates, i.addr)
 }
 
-// zoneRank is the index of the zone of r in prefer-zone; lower is better. Unlisted zones come last, and without the
-// setting all zones are equal.
+// zoneRank ranks the zone of i by prefer-zone; lower is better. Without the setting, all zones are equal.
 //
 // Rule: G-85.
-func (c *Core) zoneRank(r *instance) int {
-	wanted := r.of.options.PreferZone
-	if wanted == "" {
+func (c *Core) zoneRank(i *instance) int {
+	if i.of.options.PreferZone == "" {
 		return 0
 	}
-	all := strings.Split(wanted, ",")
-	if at := slices.Index(all, strings.ToLower(c.zone(r))); at >= 0 {
-		return at
-	}
-	return len(all)
+	return names.ZoneRank(i.of.options.PreferZone, c.zone(i))
 }
 
-// zone returns the zone of i: that of the longest matching zone-of line, or else the one in its INFO.
-//
-// Rule: G-87.
-func (c *Core) zone(i *instance) string {
-	zone, longest := i.info.Zone, -1
-	for _, p := range c.globalConf.Zones {
-		if bits := c.names.ZoneMatch(p.Key, i.addr); bits > longest {
-			zone, longest = p.Value, bits
-		}
-	}
-	return zone
-}
+// zone returns the zone of i, by the zone-of lines or its INFO.
+func (c *Core) zone(i *instance) string { return c.names.Zone(c.globalConf.Zones, i.addr, i.info.Zone) }
 
 // hasEnoughGoodReplicas reports whether min-good-replicas permits a failover. The setting does not restrict manual failovers.
 //

@@ -18,7 +18,7 @@ import (
 
 // seedEvidence is what is known about a master that only the configuration file vouches for.
 type seedEvidence struct {
-	claims     [bestcopy.ForeignClaimants]foreignClaim // of different Sentinels, the newest first
+	claims     bestcopy.SeedClaims
 	isReplaced bool
 }
 
@@ -50,11 +50,7 @@ func (c *Core) seedFacts(m *master) *bestcopy.Seed {
 	if !m.disconnected() {
 		seed.Listened = c.now.Mono - max(m.upstreamSince, m.link.cmd.dialedAt)
 	}
-	for _, claim := range m.seed.claims {
-		if claim.by != "" && c.now.Mono < claim.at+discoveryPeriods*c.params.PublishPeriod {
-			seed.Claimants++
-		}
-	}
+	seed.Claimants = m.seed.claims.CountSince(c.now.Mono - discoveryPeriods*c.params.PublishPeriod)
 	return seed
 }
 
@@ -71,11 +67,7 @@ func (c *Core) recordSeedClaim(h *hello.Message, from *instance) {
 	if announced, known := c.cachedAddress(h.MasterIP, h.MasterPort); known && announced.Same(m.addr) {
 		return
 	}
-	claims := &m.seed.claims
-	if claims[0].by != h.RunID {
-		claims[1] = claims[0]
-	}
-	claims[0] = foreignClaim{h.RunID, c.now.Mono}
+	m.seed.claims.Record(h.RunID, c.now.Mono)
 }
 
 // detectReplacedSeed checks whether a failover has replaced the seed m, by querying the server that m replicates from. It

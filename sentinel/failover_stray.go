@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/pacing"
 )
 
 // following records whether and since when a replica follows the monitored master.
@@ -13,7 +14,7 @@ type following struct {
 	follows    bool          // its last INFO as a replica named the monitored master
 	joinedAt   time.Duration // when it last began to follow that master; never = it has not been seen to
 	followedAs string        // its run ID when it last followed the master
-	departures int           // how often it has recently been moved out of the group
+	departures pacing.Departures
 }
 
 // repointTime is when r, which follows another server than m, may be pointed back. A replica that a failover left behind
@@ -88,9 +89,7 @@ func (m *master) sourceReplicaOf(r *replica) *replica {
 	return nil
 }
 
-// noteMove records when r joins or leaves the master. If r is repeatedly moved out of the group, another group's
-// Sentinel may claim it too. Each departure therefore doubles the wait before it is pointed back, which slows that
-// conflict down.
+// noteMove records when r joins or leaves the master.
 //
 // Rule: R-24, B-523.
 func (c *Core) noteMove(r *replica) {
@@ -111,34 +110,18 @@ func (c *Core) noteMove(r *replica) {
 	if m.sourceReplicaOf(r) != nil || r.info.Detached() {
 		return
 	}
-	// This uses the wait from before the departure is counted.
-	if c.now.Mono-r.joinedAt > departureResetFactor*r.repointDelay() {
-		r.departures = 0
-	}
-	r.departures = min(r.departures+1, maxDepartures)
+	r.departures.Add(c.now.Mono-r.joinedAt, m.failoverTimeout)
 }
-
-const (
-	// departureResetFactor times its last wait is how long a replica must stay before its departures are forgotten.
-	departureResetFactor = 4
-	// maxDepartures limits the wait to 2^15 failover timeouts.
-	maxDepartures = 16
-)
 
 // repointDelay is how long r stays with a source that was set deliberately: failover-timeout, doubled for each repeated
 // departure from the group.
 //
 // Rule: B-523, R-24.
 func (r *replica) repointDelay() time.Duration {
-	wait := r.of.failoverTimeout
 	if r.of.sourceReplicaOf(r) != nil {
-		return wait
+		return r.of.failoverTimeout
 	}
-	// The bound keeps departureResetFactor times the wait, added to a time, below farAway.
-	for k := 1; k < r.departures && wait < farAway/departureResetFactor/4; k++ {
-		wait *= 2
-	}
-	return wait
+	return r.departures.Wait(r.of.failoverTimeout)
 }
 
 // ensureMasterInfoSince reports whether m has sent INFO after since, when a replica was reconfigured, and requests it

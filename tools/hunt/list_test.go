@@ -240,7 +240,7 @@ var defects = []defect{
 		{"sentinel/failover_stray.go", "if r.joinedAt != never && !r.restartedWithOtherSource() {\n\t\treturn false", "if r.joinedAt != never && !r.restartedWithOtherSource() {\n\t\treturn true"},
 	}},
 	{name: "a replica is torn between two masters", transcript: "replica-moved.txt", shows: `s1 \+93\.\d+s \+fix-slave-config`, edits: []edit{
-		{"sentinel/failover_stray.go", "k < r.departures", "k < 1"},
+		{"sentinel/internal/pacing/departures.go", "k < *d", "k < 1"},
 	}},
 	{name: "a replica is promoted though the master only has another name", transcript: "master-is-replica.txt", shows: `\+selected-slave`, edits: []edit{
 		{"internal/rules/bestcopy/decide.go", "if upstream != None {", "if false {"},
