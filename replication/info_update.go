@@ -2,6 +2,19 @@ package replication
 
 import "strings"
 
+// DefaultInfo returns the Redis defaults, which are assumed for a server before its first INFO.
+func DefaultInfo() Info { return Info{Priority: defaultPriority, Announced: true} }
+
+// Shown returns a role as events and replies show it. Like Redis Sentinel, it shows a missing role as "slave".
+//
+// Rule: B-520.
+func (r Role) Shown() string {
+	if r == Unknown {
+		return Replica.String()
+	}
+	return r.String()
+}
+
 // TruncateInfo returns the whole lines of an INFO reply that fit in limit bytes. A truncated text is a copy, so that it
 // does not keep the reply in memory.
 //

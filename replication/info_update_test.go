@@ -6,6 +6,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+func TestDefaultInfoIsThatOfAnEmptyReply(t *testing.T) {
+	require.Equal(t, ParseInfo(nil), DefaultInfo())
+}
+
+func TestAMissingRoleIsShownAsSlave(t *testing.T) {
+	for role, want := range map[Role]string{Unknown: "slave", Replica: "slave", Master: "master"} {
+		require.Equal(t, want, role.Shown())
+	}
+}
+
 func TestTruncateInfo(t *testing.T) {
 	for text, want := range map[string]string{"ab\ncd\n": "ab\ncd\n", "ab\ncde": "ab\ncde", "ab\ncde\n": "ab\n", "abcdefg": ""} {
 		kept, isTruncated := TruncateInfo(text, 6)

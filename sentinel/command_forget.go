@@ -137,7 +137,7 @@ func (c *Core) restoreResetReplicas(m *master) {
 // replicaAddresses returns the addresses of m's replicas, except those that an unrelated server may have taken over.
 func (m *master) replicaAddresses() (all []replication.Addr) {
 	for _, r := range m.replicas {
-		if !r.identity.isReused {
+		if !r.identity.IsReused {
 			all = append(all, r.addr)
 		}
 	}

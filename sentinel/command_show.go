@@ -87,7 +87,7 @@ func (t printer) commonFields(i *instance) replies.Instance {
 
 // serverFields gathers the fields that masters and replicas share.
 func (t printer) serverFields(i *instance) replies.Server {
-	return replies.Server{Instance: t.commonFields(i), InfoAgeMS: i.infoAge(t.at), Role: shownRole(i.role), RoleFor: t.at - i.roleSince}
+	return replies.Server{Instance: t.commonFields(i), InfoAgeMS: i.infoAge(t.at), Role: i.role.Shown(), RoleFor: t.at - i.roleSince}
 }
 
 // infoAge is the age of the last INFO in milliseconds, 0 if there was none.

@@ -19,13 +19,9 @@ import (
 //
 // Rule: D-2, D-3.
 
-const (
-	// youngProcess is the uptime below which a server that is seen for the first time counts as restarted.
-	youngProcess = time.Minute
-	// historyDelay postpones the write of a changed history. It changes during a failover, when
-	// it would delay the writes of votes and records.
-	historyDelay = time.Second
-)
+// historyDelay postpones the write of a changed history. It changes during a failover, when
+// it would delay the writes of votes and records.
+const historyDelay = time.Second
 
 // copyMemory is what a Sentinel remembers about the data of one group.
 type copyMemory struct {
@@ -62,16 +58,7 @@ type review struct {
 
 // process is what is known about the server process at an address. It outlasts a change of master.
 type process struct {
-	runID        string
-	version      replication.Version
-	startedAt    time.Duration // by its uptime, so up to a second early
-	seenAt       time.Duration // its first INFO reply
-	servingSince time.Duration // since when it has served its data
-	// unchecked says that it started recently, and that its data has not been confirmed since.
-	unchecked  bool
-	wasReplica bool   // it has been a replica, so a master role comes from a promotion
-	replID     string // in its previous INFO
-	sawOutage  bool   // it has responded while the master was ODOWN
+	bestcopy.Lifetime
 	// hasGroupData says that its data does not come from a restart that only maintenance has let pass.
 	hasGroupData bool
 
@@ -85,11 +72,12 @@ type process struct {
 	rejections health.Rejections // while it is the master
 }
 
-// startedUnchecked reports whether i's role and data may come from its start options and files
-// alone. A process that was a replica and is a master now has been promoted.
-func (i *instance) startedUnchecked() bool {
-	promoted := i.process.wasReplica && i.info.Role == replication.Master
-	return i.process.unchecked && !promoted
+// startedUnchecked reports whether i's role and data may come from its start options and files alone.
+func (i *instance) startedUnchecked() bool { return i.process.StartedUnchecked(&i.info) }
+
+// isMasterInRole reports whether i is the configured master, and its latest INFO has the master role.
+func (i *instance) isMasterInRole() bool {
+	return i.kind == kindMaster && i.info.Role == replication.Master
 }
 
 // reportedOnThisConnection reports whether i's INFO came from the process that is
@@ -98,77 +86,30 @@ func (i *instance) reportedOnThisConnection() bool {
 	return i.connected() && i.infoAt >= i.link.cmd.dialedAt
 }
 
-// observeProcess updates what is known about i's process from its latest INFO: whether it has restarted, and whether
-// its data can be trusted again. A restarted server may have lost data, so it stays unchecked until it is in sync or
-// has been compared with the others.
+// observeProcess updates what is known about i's process from its latest INFO. A restart discards all of that, except
+// for the revision.
 func (c *Core) observeProcess(i *instance) {
-	p, in, m, now := &i.process, &i.info, i.of, c.now.Mono
-	if in.RunID != p.runID {
-		restarted := p.runID != ""
-		*p = process{
-			runID: in.RunID, version: in.Version, startedAt: now - in.Uptime, seenAt: now, servingSince: now - in.Uptime,
-			unchecked: restarted || i.mayHaveRestarted(), Revision: p.Revision,
-		}
+	p, in, m := &i.process, &i.info, i.of
+	sighting := bestcopy.Sighting{
+		At: c.now.Mono, Info: in, Text: i.infoText, History: &m.copies.history,
+		IsMaster: i.kind == kindMaster, HasSwitched: m.switched.at != never, IsOutage: m.odown && !m.copies.unfit,
+	}
+	if in.RunID != p.RunID {
+		restarted := p.RunID != ""
+		*p = process{Lifetime: p.Next(&sighting), Revision: p.Revision}
 		if i.kind == kindMaster && restarted {
 			m.copies.restart, m.copies.lossAt = diagnose.Restart{}, 0
 		}
-		if i.kind == kindMaster && p.unchecked {
+		if i.kind == kindMaster && p.Unchecked {
 			c.requestReplicasInfoNow(m)
 		}
 	}
-	if i.kind == kindMaster && in.Role == replication.Master {
+	if i.isMasterInRole() {
 		m.confirmAddr()
 	}
-	if in.Loading {
-		p.servingSince = now
-	}
-	p.fsyncs.Observe(i.infoText, now)
+	p.Observe(&sighting)
+	p.fsyncs.Observe(i.infoText, c.now.Mono)
 	p.cannotSave = health.CannotSave(i.infoText)
-	p.sawOutage = p.sawOutage || (m.odown && !m.copies.unfit)
-	// Only a promotion turns a process's replication ID into its second one. That shows a time as a
-	// replica which was too short for this Sentinel to see.
-	promoted := p.replID != "" && in.ReplID2 == p.replID
-	isAnnounced := i.kind == kindMaster && m.switched.at != never
-	if p.unchecked && isAnnounced && in.PromotedFromSnapshot(i.infoText) {
-		promoted = true
-	}
-	p.wasReplica = p.wasReplica || in.Role == replication.Replica || promoted
-	p.replID = in.ReplID
-	inSync := i.replica != nil && in.Role == replication.Replica && in.LinkUp && m.copies.history.Recent(in.ReplID)
-	if inSync && m.copies.history.Pending == 0 {
-		p.unchecked = false
-	}
-}
-
-// waitedForMaster reports whether r was already waiting for the master before that restarted. In a
-// restore, an operator starts the master first.
-//
-// Rule: D-9.
-func (r *replica) waitedForMaster() bool {
-	// A detached replica shows an outage that a peer has seen.
-	if !r.process.sawOutage && !r.info.Detached() {
-		return false
-	}
-	const uptimeResolution = time.Second
-	return r.process.startedAt+uptimeResolution <= r.of.process.startedAt
-}
-
-// mayHaveRestarted reports whether a process that this Sentinel sees for the first time must be treated as restarted.
-// There is no earlier run ID in memory, so it uses the saved one or indirect signs.
-func (i *instance) mayHaveRestarted() bool {
-	in, m := &i.info, i.of
-	saved := m.copies.history.RunID
-	switch {
-	case i.kind == kindMaster && saved != "":
-		return in.RunID != saved
-	case in.Role == replication.Replica && in.LinkDown < 0:
-		return true // it has had no link since it started
-	case i.kind == kindReplica && in.Role == replication.Master && in.Empty:
-		return true // it may have waited for any time since it started without its data
-	case i.kind == kindMaster && m.switched.at != never && in.LooksPromoted():
-		return false // a peer has just announced it
-	}
-	return in.Uptime > 0 && in.Uptime <= youngProcess
 }
 
 // observeCopy adds i's latest INFO to the history of its group.
@@ -179,12 +120,12 @@ func (c *Core) observeCopy(i *instance) {
 	if in.Loading {
 		return
 	}
-	if i == m.announcedInstance() && i.kind == kindMaster && in.Role == replication.Master {
+	if i == m.announcedInstance() && i.isMasterInRole() {
 		c.observeMaster(m)
 	}
 	if m.copies.history.Recent(in.ReplID) {
 		c.observeKeys(m, i)
-		c.observeProgress(m, i)
+		m.copies.progress.Observe(in, m.copies.last.ReplID, i.isMasterInRole(), c.now.Mono)
 	}
 	c.checkPersistence(i)
 	c.observeGroupData(i)
@@ -198,18 +139,11 @@ func (c *Core) observeCopy(i *instance) {
 func (c *Core) observeMaster(m *master) {
 	memory, in, p := &m.copies, &m.info, &m.process
 	m.link.noteMasterOffset(in.MasterOffset)
-	origin := bestcopy.Promotion
-	switch {
-	case m.startedUnchecked():
-		origin = bestcopy.Restart
-	case !p.wasReplica && in.RunID == memory.history.RunID:
-		origin = bestcopy.SameProcess
-	}
-	if memory.history.Observe(in, origin) {
+	if memory.history.Observe(in, p.Origin(in, &memory.history)) {
 		c.historyChanged(m)
 	}
 	// From here on, History.Pending says whether the restart is unchecked.
-	p.unchecked, p.wasReplica = false, false
+	p.Unchecked, p.WasReplica = false, false
 	c.recordRisk(m, m.addr) // a master that is promoted again causes no switch
 	switch {
 	case memory.history.Pending == 0:
@@ -220,27 +154,11 @@ func (c *Core) observeMaster(m *master) {
 	}
 }
 
-// observeProgress remembers the most recent offset of the master's data, which the server that
-// reported it forgets if it restarts.
-func (c *Core) observeProgress(m *master, i *instance) {
-	memory := &m.copies
-	progress, known := bestcopy.ProgressOf(&i.info, c.now.Mono)
-	isAccepted := i.info.ReplID == memory.last.ReplID
-	if !known || !isAccepted {
-		return
-	}
-	// Only the master's own offset can be lower than an earlier one, after an accepted restart.
-	if i.kind == kindMaster && i.info.Role == replication.Master || progress.Offset >= memory.progress.Offset {
-		memory.progress = progress
-	}
-}
-
 // observeKeys updates the saved key count from the INFO of a server that has the group's data.
 func (c *Core) observeKeys(m *master, i *instance) {
 	memory := &m.copies
 	hasFirstKeys := memory.history.Keys == 0 && i.info.Keys > 0
-	isMaster := i.kind == kindMaster && i.info.Role == replication.Master
-	if memory.keys.Observe(&memory.history, i.info.Keys, isMaster, c.now.Mono) {
+	if memory.keys.Observe(&memory.history, i.info.Keys, i.isMasterInRole(), c.now.Mono) {
 		c.historyChanged(m)
 	}
 	// A file that says "no keys" would let a restarted Sentinel promote an empty server.
@@ -262,7 +180,7 @@ func (c *Core) observeReplica(r *replica) {
 	r.rememberLag()
 	// The replica may have copied a master that is back without its data. In a restore, the master starts just before it.
 	hasRelinked := r.info.LinkUp && r.record.LinkedSince(c.now.Mono) && (!wasLinked || r.record.SyncedID != synced)
-	hasRestarted := r.process.unchecked && r.process.seenAt == c.now.Mono
+	hasRestarted := r.process.Unchecked && r.process.SeenAt == c.now.Mono
 	if m.sdown && (hasRelinked || hasRestarted) {
 		c.retryMaster(m)
 	}
@@ -304,7 +222,7 @@ func (c *Core) checkPersistence(i *instance) {
 	case !p.saveSetting.IsDue(c.now.Mono, i.link.cmd.id):
 	case !i.connected() || i.link.isFull():
 	// A failover needs the reply only from a server that has restarted.
-	case (m.sdown || m.failover.state != stateNone) && !p.unchecked:
+	case (m.sdown || m.failover.state != stateNone) && !p.Unchecked:
 	// An unknown master is queried too: it may be a former master that holds the only copy.
 	case i.replica != nil && c.isOutsideGroup(i.replica):
 	default:
@@ -385,8 +303,8 @@ func (c *Core) switchCopies(m *master, promoted *replication.Info) {
 	m.copies = copyMemory{history: old.history, keys: old.keys, saveAt: old.saveAt, saveSeq: old.saveSeq}
 	m.copies.history.Switch()
 	// An announcement does not vouch for a server that has restarted since it was made.
-	m.process.unchecked = m.process.unchecked && !promoted.LooksPromoted() && !m.process.wasReplica
-	if !m.process.unchecked {
+	m.process.Unchecked = m.process.Unchecked && !promoted.LooksPromoted() && !m.process.WasReplica
+	if !m.process.Unchecked {
 		m.copies.last = replication.ProcessOf(promoted)
 		m.copies.history.Observe(promoted, bestcopy.Promotion)
 	}
@@ -395,7 +313,7 @@ func (c *Core) switchCopies(m *master, promoted *replication.Info) {
 // retireProcess returns m's process as it is remembered once the server at addr has replaced it.
 func (m *master) retireProcess(addr replication.Addr) process {
 	p := m.process
-	p.unchecked = p.unchecked || m.copies.history.Pending > 0
+	p.Unchecked = p.Unchecked || m.copies.history.Pending > 0
 	if !m.addr.Same(addr) {
 		m.process = process{}
 	}
@@ -407,13 +325,12 @@ func (m *master) retireProcess(addr replication.Addr) process {
 // Rule: G-100.
 func (c *Core) observeGroupData(i *instance) {
 	m, p := i.of, &i.process
-	isMaster := i.kind == kindMaster && i.info.Role == replication.Master
 	switch {
 	case i.replica != nil && i.info.Role == replication.Replica && i.info.LinkUp && i.info.ReplID == m.info.ReplID:
 		p.hasGroupData = m.process.hasGroupData // it keeps that through a switchover
 	case p.hasGroupData:
 	case !c.inMaintenance(m):
-		p.hasGroupData = isMaster && m.copies.history.Pending == 0
+		p.hasGroupData = i.isMasterInRole() && m.copies.history.Pending == 0
 	default:
 		p.hasGroupData = m.copies.history.ContainsAll(c.reportedServers(m), max(m.indexOf(i.replica), bestcopy.Master))
 	}
@@ -424,7 +341,7 @@ func (c *Core) observeGroupData(i *instance) {
 // so it no longer assumes that any server has the group's data.
 func (c *Core) distrustRestartsSince(m *master, stamp int64) {
 	began := c.now.Mono - time.Duration(max(c.now.Wall-stamp, 0))*time.Millisecond
-	if m.process.startedAt > began {
+	if m.process.StartedAt > began {
 		m.eachInstance(func(i *instance) { i.process.hasGroupData = false })
 	}
 }
@@ -444,7 +361,7 @@ func (c *Core) observeImport(i *instance) {
 }
 
 // resetCopies forgets what is known about the group's data, for a RESET.
-func (m *master) resetCopies() { m.copies, m.process.unchecked = copyMemory{}, false }
+func (m *master) resetCopies() { m.copies, m.process.Unchecked = copyMemory{}, false }
 
 // takeProcessOf keeps what is known about the process of the replica that becomes the master.
 func (m *master) takeProcessOf(r *replica) { m.process = r.process }

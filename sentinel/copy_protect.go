@@ -89,7 +89,7 @@ func (c *Core) mayDetach(i *instance) bool {
 		return true // a hello that announces it as the new master would have arrived by now
 	}
 	// A master whose connection has just been closed may be the new one, with its hello on the way.
-	if i.link.cmd.upAt > i.process.seenAt {
+	if i.link.cmd.upAt > i.process.SeenAt {
 		return false
 	}
 	// This Sentinel may have been briefly partitioned during the promotion. Peers that know of it do not agree on ODOWN.

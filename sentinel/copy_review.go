@@ -102,7 +102,7 @@ func (m *master) needsCopyReview() bool {
 	return !serves || m.copies.history.Pending > 0 || slices.ContainsFunc(m.replicas, func(r *replica) bool {
 		// A server that has become a master keeps the link status that it last reported as a replica.
 		linked := r.info.Role == replication.Replica && r.info.LinkUp
-		return r.process.unchecked && !linked
+		return r.process.Unchecked && !linked
 	})
 }
 
@@ -165,7 +165,7 @@ func (c *Core) awaitsRestartCheck(m *master) bool {
 	}
 	// Only INFO on the current connection shows which process is running.
 	seenBefore := m.copies.last.RunID != "" && m.infoAt != never
-	return seenBefore && !m.reportedOnThisConnection() || m.process.unchecked || m.copies.comparing
+	return seenBefore && !m.reportedOnThisConnection() || m.process.Unchecked || m.copies.comparing
 }
 
 // masterQueryReply reads from p's reply to SENTINEL MASTER whether the master has replied to p's PING with an error.

@@ -72,7 +72,7 @@ func (c *Core) removeUndeclaredServer(m *master) {
 			continue
 		case hasLeft && c.now.Mono-r.sdownSince >= m.forgetAfter() && c.isSurplus(r):
 			reason = "it is down and the expected number of other replicas is in sync"
-		case r.identity.isReused && !r.mayBeFormerMaster():
+		case r.identity.IsReused && !r.mayBeFormerMaster():
 			reason = "an unrelated server has its address, and the expected number of other replicas is in sync"
 		default:
 			continue

@@ -30,7 +30,7 @@ func TestStartingSentinelLeavesAPossibleNewMasterAlone(t *testing.T) {
 		m := c.byName["m"]
 		r := m.replicas[0]
 		markResponding(c, &r.instance)
-		r.role, r.roleSince, r.process.seenAt = replication.Master, c.now.Mono, c.now.Mono
+		r.role, r.roleSince, r.process.SeenAt = replication.Master, c.now.Mono, c.now.Mono
 		m.odown = true
 		c.now.Mono += time.Second
 		for _, p := range m.peers {

@@ -2,28 +2,19 @@ package sentinel
 
 import (
 	"cmp"
-	"strings"
 	"time"
 
-	"gosentinel/conf"
 	"gosentinel/internal/rules/roster"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/replication"
-	"gosentinel/sentinel/internal/peermsg"
+	"gosentinel/sentinel/internal/census"
+	"gosentinel/sentinel/internal/identity"
 )
 
 // This file gathers the facts for package roster, which applies expected-sentinels and expected-replicas.
 //
 // Rule: E-71, E-72, E-73.
-
-// peerRoster is a peer's latest reply to SENTINEL SENTINELS.
-type peerRoster struct {
-	reaches       []string // the run IDs that the peer does not see as SDOWN
-	isDenied      bool     // an ACL refused the request
-	requestedAt   time.Duration
-	on, pendingOn LinkID // the connections of the last list and of the request in flight; 0 = none
-}
 
 // expectedSentinels returns the configured number of Sentinels, or 0 if there is none. Synchronous mode ignores the
 // setting, because it keeps its own membership.
@@ -40,39 +31,29 @@ func (m *master) forgetAfter() time.Duration {
 	return cmp.Or(m.options.ForgetAfter, roster.DefaultForgetAfter)
 }
 
-// requestRoster requests p's peer list after each hello if expected-sentinels is set. A dead peer is removed only if no
-// other Sentinel can still reach it.
+// requestRoster requests p's peer list after each hello if expected-sentinels is set.
 func (c *Core) requestRoster(p *peer) {
-	cn := &p.link.cmd
-	if p.of.expectedSentinels() == 0 || !p.connected() || p.roster.pendingOn == cn.id || p.link.isFull() {
+	if p.of.expectedSentinels() == 0 || !p.connected() || p.link.isFull() {
 		return
 	}
-	p.roster.pendingOn = cn.id
-	c.sendNow(cn, pending{kind: sendRosterQuery, inst: &p.instance}, []string{"SENTINEL", "SENTINELS", p.of.name})
+	if cn := &p.link.cmd; p.roster.ClaimRequest(census.Conn(cn.id)) {
+		c.sendNow(cn, pending{kind: sendRosterQuery, inst: &p.instance}, []string{"SENTINEL", "SENTINELS", p.of.name})
+	}
 }
 
 func (c *Core) rosterReply(p *peer, v resp.Value, askedAt time.Duration) {
-	list, isList := peermsg.ParseList(v)
-	p.roster = peerRoster{isDenied: v.Kind == resp.Error && strings.HasPrefix(v.Str, "NOPERM"), requestedAt: askedAt}
-	if !isList {
-		return
+	if p.roster.Receive(v, census.Conn(p.link.cmd.id), askedAt) {
+		c.touch(&p.of.node)
 	}
-	p.roster.on = p.link.cmd.id
-	for _, entry := range list {
-		if !entry.IsDown {
-			p.roster.reaches = append(p.roster.reaches, entry.RunID)
-		}
-	}
-	c.touch(&p.of.node)
 }
 
 // rosterPeer collects the facts about p that decide whether it, or another peer, may be removed.
 func (c *Core) rosterPeer(p *peer) roster.Peer {
 	now := c.now.Mono
 	facts := roster.Peer{
-		ID: p.runID, IsDisplaced: p.isDisplaced(), Reaches: p.roster.reaches,
+		ID: p.runID, IsDisplaced: p.isDisplaced(), Reaches: p.roster.Reaches,
 		IsHealthy:      p.connected() && c.confirmsConfiguration(p),
-		HasCurrentList: p.roster.on == p.link.cmd.id && now-p.roster.requestedAt <= roster.MaxListAge,
+		HasCurrentList: p.roster.IsCurrent(census.Conn(p.link.cmd.id), now),
 	}
 	switch {
 	case p.isDisplaced():
@@ -117,16 +98,11 @@ func (c *Core) isSurplus(r *replica) bool {
 // so shares no ID with the group either. Only an operator can distinguish the two, and it accepts writes meanwhile.
 // Any known address counts, because a restarted Sentinel does not know which of them has been the master's.
 func (r *replica) mayBeFormerMaster() bool {
-	return r.identity.isReused && r.info.Role != replication.Replica
+	return r.identity.IsReused && r.info.Role != replication.Replica
 }
 
 // isAnnounced reports whether clients may be sent to r.
-func (r *replica) isAnnounced() bool { return r.info.Announced && !r.identity.isReused }
-
-// formerMastersFormat is the version prefix of the former-masters setting. These addresses are not saved as
-// known-replica lines: Redis Sentinel, or this one after a restart during a shortage of replicas, would make such a
-// server a replica and so erase its data.
-const formerMastersFormat = "1;"
+func (r *replica) isAnnounced() bool { return r.info.Announced && !r.identity.IsReused }
 
 // savedFormerMasters returns the value of the former-masters setting for the configuration file.
 func (m *master) savedFormerMasters() string {
@@ -136,23 +112,16 @@ func (m *master) savedFormerMasters() string {
 			names = append(names, r.name)
 		}
 	}
-	if len(names) == 0 {
-		return ""
-	}
-	return formerMastersFormat + strings.Join(names, ",")
+	return identity.FormatFormerMasters(names)
 }
 
 // loadFormerMasters resumes monitoring the saved former masters, marked as unrelated so that they are not
 // reconfigured.
 func (c *Core) loadFormerMasters(m *master) {
-	list, isKnownFormat := strings.CutPrefix(m.options.FormerMasters, formerMastersFormat)
-	if !isKnownFormat {
-		return
-	}
-	for _, e := range conf.AddressList(list).Endpoints() {
+	for _, e := range identity.ParseFormerMasters(m.options.FormerMasters) {
 		addr, ok := c.addressOrLookup(e.Host, e.Port)
 		if ok && !addr.Same(m.addr) && m.findReplica(addr) == nil && len(m.replicas) < maxReplicas {
-			c.newReplica(m, addr).identity.markReused()
+			c.newReplica(m, addr).identity.MarkReused()
 		}
 	}
 }

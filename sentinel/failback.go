@@ -34,12 +34,6 @@ type failbackState struct {
 	priorityOn LinkID        // the connection that carried that request
 }
 
-// readiness is since when a replica process has been in sync and above the master.
-type readiness struct {
-	runID string
-	since time.Duration // 0 = it is not
-}
-
 // stepFailback tracks which replicas are ready for a failback, and prepares one when it is due and this Sentinel's turn
 // has come. It needs no deadline, because it runs after each INFO reply, and a ready replica is polled every second.
 func (c *Core) stepFailback(m *master) {
@@ -84,16 +78,11 @@ func (c *Core) failbackRank(m *master) (rank int) {
 	return rank
 }
 
-// trackReadiness records since when r has been a fit failback target without interruption. A restart resets that time,
-// so that the master does not move to an unstable server.
+// trackReadiness records since when r has been a fit failback target without interruption.
 func (c *Core) trackReadiness(r *replica) {
 	by, isCertain := c.outranksMaster(r)
 	isReady := by != replication.NoCriterion && isCertain && c.isSwitchoverCandidate(r) && c.isFitForMove(r)
-	switch {
-	case !isReady:
-		r.readiness = readiness{}
-	case r.readiness.since == 0 || r.readiness.runID != r.runID:
-		r.readiness = readiness{r.runID, c.now.Mono}
+	if r.readiness.Observe(isReady, r.runID, c.now.Mono) {
 		c.touch(&r.instance)
 	}
 }
@@ -108,7 +97,7 @@ func (c *Core) hasBetterServer(m *master) bool {
 
 // failbackTarget returns the highest-ranked ready replica, or nil. decideFailback may still find an obstacle to it.
 func (c *Core) failbackTarget(m *master) *replica {
-	best := c.bestPlaced(m, func(r *replica) bool { return r.readiness.since != 0 })
+	best := c.bestPlaced(m, func(r *replica) bool { return r.readiness.IsReady() })
 	if best == nil {
 		return nil
 	}
@@ -116,14 +105,14 @@ func (c *Core) failbackTarget(m *master) *replica {
 	hold := m.failbackHold()
 	unhindered := c.bestPlaced(m, func(r *replica) bool {
 		worseBy, _ := c.placement(&best.instance).Outranks(c.placement(&r.instance))
-		return r.readiness.since != 0 && worseBy == replication.NoCriterion && !hold.Covers(r.runID) && !r.isNewerThanAnother()
+		return r.readiness.IsReady() && worseBy == replication.NoCriterion && !hold.Covers(r.runID) && !r.isNewerThanAnother()
 	})
 	return cmp.Or(unhindered, best)
 }
 
 // isNewerThanAnother reports whether a server of the group could not replicate from r.
 func (r *replica) isNewerThanAnother() (isNewer bool) {
-	r.of.eachServer(func(i *instance) { isNewer = isNewer || !i.process.version.CanFollow(r.process.version) })
+	r.of.eachServer(func(i *instance) { isNewer = isNewer || !i.process.Version.CanFollow(r.process.Version) })
 	return isNewer
 }
 
@@ -133,7 +122,7 @@ func (c *Core) decideFailback(m *master, target *replica) (failback.Obstacle, ti
 	now := c.now.Mono
 	return failback.State{
 		After: m.options.FailbackAfter, Attempts: m.failback.Attempts,
-		ReadyFor: now - target.readiness.since, QuietFor: now - max(m.failback.BusyAt, m.ballot.CastAt()),
+		ReadyFor: now - target.readiness.Since, QuietFor: now - max(m.failback.BusyAt, m.ballot.CastAt()),
 		WasPlanned: m.failbackHold().Covers(target.runID), IsInMaintenance: c.inMaintenance(m), IsNewer: target.isNewerThanAnother(),
 		IsMasterUnsettled: !c.isHealthyMaster(m) || m.failover.state != stateNone,
 		IsLimited:         now < c.heldUntil(m) || !c.hasEnoughGoodReplicas(m),
@@ -146,7 +135,7 @@ func (c *Core) decideFailback(m *master, target *replica) (failback.Obstacle, ti
 // Sentinels with different settings would move the master back and forth.
 func (c *Core) hasOtherFailbackOpinion(m *master, target *replica) bool {
 	return slices.ContainsFunc(m.peers, func(p *peer) bool {
-		isCurrent := p.failbackReportedAt >= max(target.readiness.since, c.now.Mono-3*c.params.PublishPeriod)
+		isCurrent := p.failbackReportedAt >= max(target.readiness.Since, c.now.Mono-3*c.params.PublishPeriod)
 		agrees := p.failbackTarget == target.runID || p.failbackTarget == peermsg.UnknownTarget
 		return !p.sdown && !p.isDisplaced() && !(isCurrent && agrees)
 	})
@@ -194,7 +183,7 @@ func (c *Core) holdIfPlanned(m *master, successor *replica, isPlanned bool) {
 	m.options.FailbackHold = ""
 	// A Sentinel that has missed a failover can point the new master back to the former one. That looks
 	// like an operator's handover, except that the former master has never been a replica.
-	if successor != nil && c.wasMasterRecently(successor) && successor.record.SyncedID == "" {
+	if successor != nil && successor.identity.WasMasterRecently(c.now.Mono) && successor.record.SyncedID == "" {
 		isPlanned = m.failover.kind.IsManual()
 	}
 	if m.failover.manualOptions.failback {
@@ -208,7 +197,7 @@ func (c *Core) holdIfPlanned(m *master, successor *replica, isPlanned bool) {
 // its hold.
 func (m *master) holdPresentServers(epoch uint64) {
 	hold := failback.Hold{Epoch: epoch}
-	m.eachServer(func(i *instance) { hold.Add(i.process.runID) })
+	m.eachServer(func(i *instance) { hold.Add(i.process.RunID) })
 	m.options.FailbackHold = hold.String()
 }
 
@@ -323,5 +312,5 @@ func (c *Core) whyNoFailbackTarget(m *master) failovertext.NoFailbackTarget {
 
 // mayFailBack reports whether an interruption of i's replication would postpone a failback.
 func (i *instance) mayFailBack() bool {
-	return i.of.options.FailbackAfter > 0 && i.replica != nil && i.replica.readiness.since != 0
+	return i.of.options.FailbackAfter > 0 && i.replica != nil && i.replica.readiness.IsReady()
 }

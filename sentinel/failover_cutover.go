@@ -54,7 +54,7 @@ func (c *Core) detectCutOver(m *master, r *replica) {
 	}
 	switch {
 	// A server that has restarted as a master may have old data.
-	case r.role != replication.Master, !r.process.wasReplica, !m.copies.history.Recent(r.info.ReplID2):
+	case r.role != replication.Master, !r.process.WasReplica, !m.copies.history.Recent(r.info.ReplID2):
 		m.left.promotedAt = 0
 	case m.left.promotedAt != 0: // already recorded
 	// A leader's promotion is an ordinary failover, which must demote the old master.

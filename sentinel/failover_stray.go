@@ -76,7 +76,7 @@ func (m *master) leftBehind(r *replica) bool {
 // restartedWithOtherSource reports whether r has neither followed the master nor had a link since it
 // restarted. Its source then comes from its start options or from being detached, not from an operator.
 func (r *replica) restartedWithOtherSource() bool {
-	return r.process.unchecked && r.info.LinkDown < 0 && r.runID != r.followedAs
+	return r.process.Unchecked && r.info.LinkDown < 0 && r.runID != r.followedAs
 }
 
 // sourceReplicaOf is the other replica of m that r replicates from, or nil.

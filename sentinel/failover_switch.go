@@ -6,6 +6,7 @@ import (
 	"gosentinel/internal/base/invariant"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/identity"
 	"gosentinel/sentinel/status"
 )
 
@@ -157,5 +158,5 @@ type switched struct {
 func (c *Core) newDemotedReplica(m *master, addr replication.Addr, l *link, runID string, record replication.Record, p process) {
 	r := c.rebuildReplica(m, addr, l)
 	c.expectStaleClients(r)
-	r.identity, r.record, r.process = identity{memberRunID: runID, masterAt: max(c.now.Mono, 1)}, record, p
+	r.identity, r.record, r.process = identity.OfFormerMaster(runID, c.now.Mono), record, p
 }

@@ -115,8 +115,8 @@ func (c *Core) replicaFacts(r *replica) diagnose.Replica {
 	f := diagnose.Replica{
 		Server: c.serverFacts(&r.instance), DownFor: c.now.Mono - r.sdownSince,
 		HasBrokenLink: c.hasBrokenLink(r), HasOtherDataSet: r.holdsOtherDataSet(), Resyncs: &r.resyncs,
-		IsClaimed: c.mustNotReconfigure(r) && c.now.Mono < r.identity.claimedUntil, Claims: len(r.identity.claims),
-		IsReused: r.identity.isReused, MayBeFormerMaster: r.mayBeFormerMaster() && r.reportedOnThisConnection(),
+		IsClaimed: c.mustNotReconfigure(r) && r.identity.IsClaimed(c.now.Mono), Claims: len(r.identity.Claims),
+		IsReused: r.identity.IsReused, MayBeFormerMaster: r.mayBeFormerMaster() && r.reportedOnThisConnection(),
 		IsPromotable: c.globalConf.ExternalPort != 0 && c.mayJoin(&r.instance),
 	}
 	f.IsUnassigned = c.inMaintenance(r.of) && f.HasBrokenLink && r.restartedUnassigned() && !r.of.hasDataOf(r)
@@ -129,7 +129,7 @@ func (c *Core) peerFacts(p *peer) diagnose.Peer {
 	f := diagnose.Peer{
 		Instance: c.instanceFacts(&p.instance), IsVoter: p.countsAsVoter(),
 		SilentFor: c.now.Mono - p.helloReceivedAt, UnsignedFor: c.now.Mono - p.signedAt,
-		IsUpstream: p.proven() && p.link.kindOn != 0 && !p.link.isGosentinel, DeniesPeerList: p.roster.isDenied,
+		IsUpstream: p.proven() && p.link.kindOn != 0 && !p.link.isGosentinel, DeniesPeerList: p.roster.IsDenied,
 	}
 	for _, d := range p.deliveries() {
 		state, reason := c.ackStatus(p, d)

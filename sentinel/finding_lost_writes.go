@@ -63,7 +63,7 @@ func (r *replica) missedBeforeFailure() time.Duration {
 	}
 	silence := max(r.info.LinkDown, r.info.LastIO, 0)
 	// A master that has restarted was not running for all of that time.
-	silentSince := max(r.infoAt-silence, r.of.process.startedAt)
+	silentSince := max(r.infoAt-silence, r.of.process.StartedAt)
 	return max(0, min(r.infoAt, r.of.lastResponse())-silentSince)
 }
 
@@ -105,8 +105,8 @@ func (c *Core) observeWrites(m *master) {
 // successorFacts gathers the facts for comparing the new master process with its predecessor.
 func (c *Core) successorFacts(m *master) lostwrites.Successor {
 	s := lostwrites.Successor{
-		Addr: m.addr, Info: &m.info, First: replication.ProcessOf(&m.info), StartedAt: m.process.startedAt,
-		KeepsBase: m.process.version.Major > 6, IsSynchronous: m.synchronous(),
+		Addr: m.addr, Info: &m.info, First: replication.ProcessOf(&m.info), StartedAt: m.process.StartedAt,
+		KeepsBase: m.process.Version.Major > 6, IsSynchronous: m.synchronous(),
 		HelloPeriod: c.params.PublishPeriod, Voters: m.voters(), Quorum: m.options.Quorum,
 	}
 	if m.copies.first.RunID == s.First.RunID {

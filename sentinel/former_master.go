@@ -9,10 +9,7 @@ import (
 	"gosentinel/sentinel/event"
 )
 
-// The demotion of a master disconnects its clients, but a Sentinel that has not learned of the
-// change yet sends them back. A client that does not check the role then stays on a replica and
-// gets -READONLY. So the clients of a former master are disconnected once more after the last
-// Sentinel has stopped announcing it.
+// This file disconnects the clients that health.StaleClients and health.StrandedWriters expect on a former master.
 //
 // Every Sentinel is prepared to do this, and no coordination is needed: the first CLIENT KILL also
 // closes the connections of the other Sentinels, which take that as proof that the work is done.
@@ -20,21 +17,9 @@ import (
 // Rule: B-734.
 // Departs: ADR 0002.
 
-const (
-	// clientConnectTime is how long a client may take to connect to the address that it was given.
-	clientConnectTime = 500 * time.Millisecond
-	// laggardPeriods is for how many publish periods a peer that still announces a former master
-	// delays the disconnection.
-	laggardPeriods = 3
-)
-
-// staleClients tracks the clients that may still be connected to a former master. The zero value
-// means that there are none.
-type staleClients struct {
-	pending bool
-	since   time.Duration // when a Sentinel last stopped announcing the server as the master
-	sentOn  LinkID        // the connection that carried CLIENT KILL; 0 = not sent
-}
+// laggardPeriods is for how many publish periods a peer that still announces a former master
+// delays the disconnection.
+const laggardPeriods = 3
 
 // expectStaleClients schedules a disconnection of r's clients, because a Sentinel has announced r as the master until
 // now.
@@ -42,7 +27,7 @@ func (c *Core) expectStaleClients(r *replica) {
 	if r.of.shard != nil {
 		return // cluster nodes redirect their clients
 	}
-	r.stale = staleClients{pending: true, since: c.now.Mono}
+	r.stale.Expect(c.now.Mono)
 	r.stranded.WasMaster()
 	c.touch(&r.instance)
 }
@@ -67,12 +52,10 @@ func (c *Core) notePeerSwitch(p *peer, next configuration) {
 	}
 }
 
-// clientsDisconnected records that the server of i lost all its clients at the given time. That cancels a pending
-// disconnection, unless a client that was given the old address may have connected afterwards.
+// clientsDisconnected records that the server of i lost all its clients at the given time.
 func (i *instance) clientsDisconnected(at time.Duration) {
-	r := i.replica
-	if r != nil && at >= r.stale.since+clientConnectTime {
-		r.stale = staleClients{}
+	if i.replica != nil {
+		i.replica.stale.Disconnected(at)
 	}
 }
 
@@ -93,21 +76,17 @@ func (c *Core) noteConnectionClosed(cn *conn) {
 // considerStaleClients runs after each INFO reply of r, so that the role is current when the
 // clients are disconnected. A promotion that follows closes this connection first.
 func (c *Core) considerStaleClients(m *master, r *replica) {
-	if !r.stale.pending {
+	if !r.stale.IsPending() {
 		return
 	}
-	if r.info.Uptime > 0 {
-		r.clientsDisconnected(r.infoSentAt - r.info.Uptime)
-	}
-	cn := &r.link.cmd
-	executed := r.stale.sentOn == cn.id && r.infoSentAt > r.clientsKilledAt
-	if executed || r.isClusterNode() {
-		r.stale = staleClients{}
-	}
-	if !r.stale.pending || r.stale.sentOn == cn.id || !c.mayDisconnectClients(m, r) {
+	if r.isClusterNode() {
+		r.stale.Cancel()
 		return
 	}
-	c.disconnectClients(r, "so that they look up the current master")
+	mustSend := r.stale.Observe(r.link.cmd.id, r.infoSentAt, r.info.Uptime, r.clientsKilledAt)
+	if mustSend && c.mayDisconnectClients(m, r) {
+		c.disconnectClients(r, "so that they look up the current master")
+	}
 }
 
 // considerStrandedWriters runs after each INFO reply of r. Load balancers and DNS keep sending clients
@@ -119,7 +98,7 @@ func (c *Core) considerStrandedWriters(m *master, r *replica) {
 		r.stranded = health.StrandedWriters{} // cluster nodes redirect their clients
 		return
 	}
-	if r.role == replication.Master || r.stale.pending {
+	if r.role == replication.Master || r.stale.IsPending() {
 		r.stranded.WasMaster()
 		return
 	}
@@ -139,14 +118,13 @@ func (c *Core) disconnectClients(r *replica, reason string) {
 	for _, cmd := range replication.DisconnectClients(m.commandName) {
 		c.sendGated(cn, pending{kind: sendFollowUp, inst: &r.instance}, cmd)
 	}
-	r.stale.sentOn, r.clientsKilledAt = cn.id, c.now.Mono
+	r.stale.Sent(cn.id)
+	r.clientsKilledAt = c.now.Mono
 }
 
 // mayDisconnectClients reports whether r is a replica of m, and its clients would now find m.
 func (c *Core) mayDisconnectClients(m *master, r *replica) bool {
-	// A Sentinel reconnects immediately only if its connection is a ping period old.
-	quietSince := max(r.stale.since, r.link.cmd.upAt)
-	if c.now.Mono-quietSince < max(c.params.PingPeriod, clientConnectTime) {
+	if !r.stale.HasSettled(c.now.Mono, r.link.cmd.upAt, c.params.PingPeriod) {
 		return false
 	}
 	isReplica := r.role == replication.Replica && !r.isStray() && !r.isSameServerAs(&m.instance)
@@ -164,7 +142,7 @@ func (c *Core) mayDisconnectClients(m *master, r *replica) bool {
 // awaitsLaggard reports whether to wait for a reachable peer that still announces r. The wait is
 // bounded, because a misconfigured peer may never switch. If it does, notePeerSwitch starts over.
 func (c *Core) awaitsLaggard(m *master, r *replica) bool {
-	if c.now.Mono-r.stale.since > laggardPeriods*c.params.PublishPeriod {
+	if r.stale.Age(c.now.Mono) > laggardPeriods*c.params.PublishPeriod {
 		return false
 	}
 	return slices.ContainsFunc(m.peers, func(p *peer) bool { return c.hasCurrentHello(p) && p.announcedConfig.addr.Same(r.addr) })

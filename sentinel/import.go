@@ -24,7 +24,7 @@ func (c *Core) isImporting(m *master) bool {
 // data and replication ID as they are. An import from the same host counts once its full sync begins.
 func (m *master) mayFollowItsSupervisor() bool {
 	in := &m.info
-	return m.process.unchecked && in.MasterHost == "127.0.0.1" && !in.Syncing && !in.Loading && m.hasGroupID()
+	return m.process.Unchecked && in.MasterHost == "127.0.0.1" && !in.Syncing && !in.Loading && m.hasGroupID()
 }
 
 // isImportedHello reports whether a hello may come from a source's Sentinel that uses the same master name.

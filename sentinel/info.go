@@ -121,7 +121,7 @@ func (c *Core) masterInfoPeriod(m *master) time.Duration {
 	case m.failover.awaitsSwitchover():
 		return min(regular, switchoverInfoPeriod)
 	// Its data can be compared with that of the replicas only after it has loaded.
-	case m.info.Loading && m.process.unchecked && !m.isMonitorOnly():
+	case m.info.Loading && m.process.Unchecked && !m.isMonitorOnly():
 		return min(regular, loadingPoll)
 	// Writers wait while a master is in a switchover, so its end must be seen soon (G-31, G-35).
 	case m.role == replication.Replica || m.info.Failover > replication.NoFailover || c.peerMayRunSwitchover(m):
@@ -149,7 +149,7 @@ func (c *Core) replicaInfoPeriod(r *replica) time.Duration {
 	case f.state == stateSelectSlave:
 		return min(regular, selectPoll)
 	// The master has lost data, and r may turn out to have it after loading.
-	case r.info.Loading && r.process.unchecked && m.copies.lossAt != 0:
+	case r.info.Loading && r.process.Unchecked && m.copies.lossAt != 0:
 		return min(regular, loadingPoll)
 	// It occupies one of the parallel-syncs slots until INFO shows that it is in sync.
 	case r.reconf == reconfSent || r.reconf == reconfInProgress:
@@ -160,7 +160,7 @@ func (c *Core) replicaInfoPeriod(r *replica) time.Duration {
 	case m.odown, f.state != stateNone, r.isReplicationLinkDown():
 		return min(regular, fastInfoPeriod)
 	// Repointing a replica and disconnecting its clients happen only after an INFO reply.
-	case r.isStray(), r.stale.pending, r.stranded.Watching():
+	case r.isStray(), r.stale.IsPending(), r.stranded.Watching():
 		return min(regular, fastInfoPeriod)
 	}
 	return regular
@@ -362,17 +362,7 @@ func (c *Core) recordRoleChange(i *instance, role replication.Role) {
 	if role != replication.Unknown && (i.kind == kindMaster) == (role == replication.Master) {
 		change = event.RoleChangeRight
 	}
-	c.event(change, i, " new reported role is "+shownRole(role))
-}
-
-// shownRole returns a role as events and replies show it. Like Redis Sentinel, it shows a missing role as "slave".
-//
-// Rule: B-520.
-func shownRole(role replication.Role) string {
-	if role == replication.Unknown {
-		role = replication.Replica
-	}
-	return role.String()
+	c.event(change, i, " new reported role is "+role.Shown())
 }
 
 // maxReplicas bounds the replicas remembered for one master.

@@ -30,15 +30,10 @@ type demotionState struct {
 	demoting  bool          // +convert-to-slave is pending until it reports the replica role (E-57)
 }
 
-// defaultInfo returns the Redis defaults, which are assumed for a server before its first INFO.
-func defaultInfo() replication.Info {
-	return replication.Info{Priority: 100, Announced: true}
-}
-
 // resetInfo discards the previous master's INFO after a switch. promoted is the last INFO of the new one.
 func (m *master) resetInfo(now time.Duration, promoted *replication.Info) {
 	m.runID, m.infoText = "", ""
-	m.info, m.infoAt, m.infoQueriedAt, m.infoRetryAt = defaultInfo(), never, never, never
+	m.info, m.infoAt, m.infoQueriedAt, m.infoRetryAt = replication.DefaultInfo(), never, never, never
 	// Keep the replication IDs. The new master may fail before its next INFO, and they identify its data (E-55).
 	m.info.ReplID, m.info.ReplID2 = promoted.ReplID, promoted.ReplID2
 	m.infoPoll.stopWaiting()

@@ -18,7 +18,7 @@ import (
 func (c *Core) isHealthyMaster(m *master) bool {
 	isWorkingMaster := m.role == replication.Master && !m.sdown && !m.odown
 	// A replica would replace its data with that of a master that has restarted with less.
-	mayLackData := m.copies.comparing || m.copies.unfit || m.process.unchecked
+	mayLackData := m.copies.comparing || m.copies.unfit || m.process.Unchecked
 	hasRecentInfo := c.now.Mono-m.infoAt <= 2*c.params.InfoPeriod
 	return isWorkingMaster && !mayLackData && hasRecentInfo
 }

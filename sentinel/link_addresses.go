@@ -66,7 +66,7 @@ func (c *Core) alternatives(l *link) []string {
 func (i *instance) isAnotherServer(ip string) bool {
 	runID := i.runID
 	if runID == "" && i.replica != nil {
-		runID = i.replica.identity.memberRunID // a switch clears the run ID
+		runID = i.replica.identity.MemberRunID // a switch clears the run ID
 	}
 	another := false
 	i.of.eachInstance(func(o *instance) {

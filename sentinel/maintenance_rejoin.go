@@ -30,12 +30,12 @@ func (i *instance) restartedUnassigned() bool {
 	case !i.reportedOnThisConnection(), !membership.Unassigned(&i.info):
 		return false
 	case i.replica == nil:
-		return i.process.unchecked
+		return i.process.Unchecked
 	case i.replica.followedAs == i.runID:
 		return false
 	}
 	// The former master of a synchronous group has had a link to its supervisor (M-25).
-	return i.info.LinkDown < 0 || i.process.unchecked && i.of.wantsSync()
+	return i.info.LinkDown < 0 || i.process.Unchecked && i.of.wantsSync()
 }
 
 // lostItsMaster reports whether a restart, a failover or the master's new IP, and not an operator, explains that r is stray.
@@ -86,7 +86,7 @@ func (c *Core) maintenanceHold(m *master) time.Duration {
 	if m.election.lost >= refusedElections {
 		return min(m.election.lastAttempt+refusedPause, m.maintenanceUntil)
 	}
-	return m.process.seenAt
+	return m.process.SeenAt
 }
 
 // After refusedElections lost elections in a row during maintenance, a Sentinel waits for refusedPause before each further one.

@@ -57,7 +57,7 @@ func (c *Core) newMaster(name string, addr replication.Addr, options conf.Option
 	m.instance = newInstance(c, kindMaster, m, addr)
 	m.name = name
 	m.role = replication.Master
-	m.info = defaultInfo()
+	m.info = replication.DefaultInfo()
 	m.node.m = m
 	m.findings.next = c.now.Mono + findingsPeriod + pacing.Phase(findingsPeriod, uint64(len(c.masters))) // spreads the checks of many masters
 	m.election.reset()
@@ -120,7 +120,7 @@ func (c *Core) newReplica(m *master, addr replication.Addr) *replica {
 	r.replica = r
 	r.name = c.replicaName(addr)
 	r.role = replication.Replica
-	r.info = defaultInfo()
+	r.info = replication.DefaultInfo()
 	c.attachNewLink(&r.instance)
 	m.replicas = append(m.replicas, r)
 	m.invalidateSaved()

@@ -186,7 +186,7 @@ func (c *Core) monitorMembers(m *master) {
 func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 	describe := func(i *instance) syncrep.Server {
 		wasPromotedEmpty := i.info.Empty && i.role == replication.Master && i.info.RunID == m.sync.emptiedRunID
-		s := syncrep.Server{Addr: m.sync.recordedAddr(i.addr), Version: i.process.version, Discarded: i.info.Discarded() || wasPromotedEmpty}
+		s := syncrep.Server{Addr: m.sync.recordedAddr(i.addr), Version: i.process.Version, Discarded: i.info.Discarded() || wasPromotedEmpty}
 		// SDOWN does not mean unresponsive here, because a master is also SDOWN after a restart.
 		responds := i.link.silence(c) <= m.downAfter || i.infoAt+m.downAfter >= c.now.Mono
 		isCurrent := i.reportedOnThisConnection() && i.infoSentAt >= since
@@ -308,7 +308,7 @@ func (c *Core) needsSyncChange(m *master) bool {
 //
 // Rule: SY-15.
 func (c *Core) olderMember(m *master) *instance {
-	differs := func(r *replica) bool { return r.process.version != m.process.version }
+	differs := func(r *replica) bool { return r.process.Version != m.process.Version }
 	if !slices.ContainsFunc(m.replicas, differs) { // a fast path, because each lease request calls this
 		return nil
 	}

@@ -78,7 +78,7 @@ func (c *Core) coldStartWaitIsOver(i *instance) bool {
 	if !m.sdown || m.options.WaitForBestCopy.Set {
 		return false
 	}
-	return c.now.Mono-max(m.sdownSince, i.process.servingSince) >= m.failoverTimeout
+	return c.now.Mono-max(m.sdownSince, i.process.ServingSince) >= m.failoverTimeout
 }
 
 // responds reports whether m replies to PING. It can be SDOWN nevertheless, because it has restarted.

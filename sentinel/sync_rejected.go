@@ -23,7 +23,7 @@ func (i *instance) infoCommand() []string {
 	if !i.of.wantsSync() || !i.process.doubt.rejections.Failures.NeedsCommandStats() {
 		return command
 	}
-	return append(command, replication.InfoWithCommandStats(i.process.version)...)
+	return append(command, replication.InfoWithCommandStats(i.process.Version)...)
 }
 
 // observeRejections checks a replica's latest INFO for newly rejected commands.
@@ -54,7 +54,7 @@ func (c *Core) observeMasterFailures(m *master) {
 func (c *Core) markLoneModuleFailures(m *master) {
 	witnesses := []*syncrep.Failures{&m.process.doubt.rejections.Failures}
 	for _, r := range m.replicas {
-		if m.sync.record.HasProcess(r.process.runID) && !c.isIncomplete(&r.instance) {
+		if m.sync.record.HasProcess(r.process.RunID) && !c.isIncomplete(&r.instance) {
 			witnesses = append(witnesses, &r.process.doubt.rejections.Failures)
 		}
 	}

@@ -77,7 +77,7 @@ func (c *Core) observeCopyIntegrity(r *replica) {
 
 	source := m.sourceReplicaOf(r)
 	follows := r.followsAddr(m.addr) || in.ReplID == m.sync.record.ReplID
-	skips := follows && !in.Version.CanFollow(m.process.version)
+	skips := follows && !in.Version.CanFollow(m.process.Version)
 	copiesGaps := in.Syncing && source != nil && c.isIncomplete(&source.instance) // a full sync from an incomplete replica
 	switch {
 	case skips || copiesGaps:
@@ -158,7 +158,7 @@ func (c *Core) needsResync(r *replica) bool {
 		return false // it may reject the same commands again, so repairRejecting decides
 	}
 	inSync := in.LinkUp && in.ReplID == m.sync.record.ReplID && !in.RewritingAOF
-	wouldJoin := in.Version.CanFollow(m.process.version) && c.mayJoin(&r.instance) && !m.sync.record.HasProcess(in.RunID)
+	wouldJoin := in.Version.CanFollow(m.process.Version) && c.mayJoin(&r.instance) && !m.sync.record.HasProcess(in.RunID)
 	// Maintenance is no obstacle: r already follows the record's master, and cannot rejoin without this sync.
 	return inSync && wouldJoin && c.hasSteadyMaster(m) && !c.mustNotReconfigure(r)
 }

@@ -131,7 +131,7 @@ func (c *Core) withheldLeases(m *master) diagnose.WithheldLeases {
 		w.Member = m.rejectingMember().name
 	case syncrep.WithheldOlderMember:
 		older := c.olderMember(m)
-		w.Member, w.Version = c.replicaName(older.addr), older.process.version
+		w.Member, w.Version = c.replicaName(older.addr), older.process.Version
 	}
 	return w
 }

@@ -47,7 +47,7 @@ func TestChangeOfFitnessWakesTheMaster(t *testing.T) {
 	c.now.Mono += time.Second
 	markResponding(c, &m.instance)
 	m.info = replication.Info{Role: replication.Master, RunID: peerID(0), ReplID: peerID(1)}
-	m.replicas[0].process.unchecked = true
+	m.replicas[0].process.Unchecked = true
 	m.copies.unfit = true
 	require.False(t, m.instance.entry().queued)
 	c.reviewCopies(m)
@@ -75,8 +75,8 @@ func TestClaimOnAReplicaChangesOnlyWhenItIsJudged(t *testing.T) {
 	c, m := settledMaster(t)
 	r := m.replicas[0]
 	r.info.ReplID = peerID(2)
-	r.identity.claims.Add(peerID(0), c.now.Mono)
-	r.identity.claims.Add(peerID(1), c.now.Mono)
+	r.identity.Claims.Add(peerID(0), c.now.Mono)
+	r.identity.Claims.Add(peerID(1), c.now.Mono)
 	c.updateReadOnlyPeriod(r)
 	require.True(t, r.entry().queued)
 	m.info.ReplID = r.info.ReplID

@@ -300,7 +300,7 @@ var defects = []defect{
 		{"sentinel/link_refusal.go", "	if !refused {", "	if false {"},
 	}},
 	{name: "claims of others are not heard", transcript: "ip-reuse-other-name.txt", shows: `< s\d: SLAVEOF 10.0.0.1 6379`, edits: []edit{
-		{"sentinel/replica_claim.go", "; ok && !c.isMember(r) {", "; ok && false {"},
+		{"sentinel/replica_claim.go", "> 0 && !c.isMember(r)", "> 0 && false"},
 	}},
 	{name: "a master that has lost its data is as good as any", transcript: "issue-2087-failover.txt", shows: `10.0.0.1:6379 master`, edits: []edit{
 		{"internal/rules/bestcopy/restart.go", "slices.ContainsFunc(t.restart.ahead, t.isPromotable)", "false"},
