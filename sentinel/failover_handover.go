@@ -257,11 +257,6 @@ func (c *Core) selectSuccessor(m *master) {
 	m.election.pauseBriefly(c.now.Mono + time.Second)
 }
 
-// observeHandover records the master_failover_state of an INFO reply.
-func (s *handoverState) observeHandover(state replication.FailoverState, now time.Duration) {
-	s.serverFailover.Observe(state, now)
-}
-
 // confirmReinstated ends the outage when a master that was promoted again reports that role.
 func (m *master) confirmReinstated() {
 	if m.reinstated {

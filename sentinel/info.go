@@ -287,7 +287,7 @@ func (c *Core) applyInfo(i *instance) {
 		i.runID = in.RunID
 	}
 	if i.kind == kindMaster {
-		m.observeHandover(in.Failover, c.now.Mono)
+		m.serverFailover.Observe(in.Failover, c.now.Mono)
 		for _, r := range in.Replicas {
 			c.addListedReplica(m, r)
 		}
