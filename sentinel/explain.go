@@ -130,7 +130,7 @@ func (e explainer) agreement() []status.Reason {
 
 func (e explainer) peerStates() (states []diagnose.PeerState) {
 	for _, p := range e.m.peers {
-		isUpstream := !p.link.isGosentinel && p.link.proof != peermsg.ProofNone // the kind of a peer that has never replied is unknown
+		isUpstream := !p.link.isGosentinel && p.link.identity.Proof != peermsg.ProofNone // the kind of a peer that has never replied is unknown
 		s := diagnose.PeerState{
 			Name:      diagnose.PeerLabel(e.c.replicaName(p.addr), p.runID, isUpstream),
 			HasNoVote: p.isDisplaced(), IsConnected: p.connected(), IsDown: p.sdown, DownFor: e.c.now.Mono - p.sdownSince,

@@ -43,7 +43,7 @@ func TestExplainNamesRedisSentinels(t *testing.T) {
 	m := r.c.byName["mm"]
 	text := func() string { x, _ := r.c.Explanation("mm"); return x.Text() }
 	require.Contains(t, text(), "10.0.0.3:26379 (bbbbbbbb) is not connected")
-	m.peers[0].link.proof = peermsg.ProofConfirmed
+	m.peers[0].link.identity.Proof = peermsg.ProofConfirmed
 	require.Contains(t, text(), "10.0.0.3:26379 (bbbbbbbb, Redis or Valkey Sentinel) is not connected")
 }
 

@@ -111,7 +111,7 @@ func (c *Core) newLink(i *instance, hasPubSub bool) *link {
 	l := &link{
 		users: []*instance{i}, hasPubSub: hasPubSub,
 		refusedAt: never, renewedAt: never, nameMovedAt: never, interruptedAt: never,
-		peerProcess: peerProcess{knownAt: c.now.Mono, seenAt: never, refutationLoggedAt: never, moves: hello.NewMoves(), replyGate: replyGate{voteReplyGateOpened: never}},
+		peerProcess: peerProcess{knownAt: c.now.Mono, seenAt: never, moves: hello.NewMoves(), replyGate: replyGate{voteReplyGateOpened: never}},
 	}
 	l.cmd = conn{link: l, dialedAt: never}
 	l.pub = conn{link: l, dialedAt: never, pubsub: true}

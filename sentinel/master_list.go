@@ -151,7 +151,7 @@ func (c *Core) newPeer(m *master, addr replication.Addr, runID string) *peer {
 	p.peer = p
 	p.name, p.runID = runID, runID
 	c.joinPeerLink(p)
-	p.isEstablished = p.link.proof == peermsg.ProofConfirmed || p.link.proof == peermsg.ProofUnavailable
+	p.isEstablished = p.link.identity.Proof == peermsg.ProofConfirmed || p.link.identity.Proof == peermsg.ProofUnavailable
 	m.peers = append(m.peers, p)
 	// The new peer may know further Sentinels, so discovery is incomplete until it has listed them (E-18).
 	m.discovery.Reopen()

@@ -10,7 +10,6 @@ import (
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/hello"
-	"gosentinel/sentinel/internal/peermsg"
 	"gosentinel/sentinel/internal/ratelimit"
 )
 
@@ -148,7 +147,7 @@ func (c *Core) movePeer(m *master, p *peer, addr replication.Addr) {
 	p.link.moves.RecordCurrent(c.now.Mono)
 	// The identity and the reply times of the process at the old address do not apply to the new one.
 	if isNewAddress {
-		p.link.proof, p.link.identified = peermsg.ProofNone, false
+		p.link.identity.Forget()
 		c.reconnectLink(p.link)
 		c.restartClocks(p.link)
 	}

@@ -19,7 +19,7 @@ const discoveryPeriods = 3
 //
 // Rule: E-6, E-18.
 func (p *peer) hasDiscoveryList() bool {
-	isTrusted := p.connected() && p.link.identified && !p.isDisplaced()
+	isTrusted := p.connected() && p.link.identity.IsCurrent && !p.isDisplaced()
 	return isTrusted && p.listedSentinels.WasReceivedOn(census.Conn(p.link.cmd.id))
 }
 

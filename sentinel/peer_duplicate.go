@@ -27,7 +27,7 @@ import (
 // Rule: B-436.
 func (c *Core) removeDuplicates(l *link) {
 	quiet := 2 * c.params.PublishPeriod // a running Sentinel would have sent two hellos
-	isAlive := l.proof == peermsg.ProofConfirmed || l.seenAt != never
+	isAlive := l.identity.Proof == peermsg.ProofConfirmed || l.seenAt != never
 	isTooEarly := c.tilt || c.now.Mono-l.knownAt < quiet // during TILT, elapsed time is no evidence
 	if isAlive || isTooEarly || !c.isOwnAddress(l) {
 		return
@@ -49,20 +49,15 @@ func (c *Core) removeDuplicates(l *link) {
 
 // isOwnAddress reports whether there is evidence that l leads to this Sentinel.
 func (c *Core) isOwnAddress(l *link) bool {
-	if l.identifiedNow() && l.repliedID != "" {
-		return l.repliedID == c.myID
+	if l.identifiedNow() && l.identity.RepliedID != "" {
+		return l.identity.RepliedID == c.myID
 	}
 	// Behind NAT this Sentinel may be unable to connect to the address that it announces.
 	return c.announces(l.users[0].addr)
 }
 
 // identifiedNow reports whether MYID was answered on the current connection.
-func (l *link) identifiedNow() bool { return l.cmd.state == connUp && l.identified }
-
-// sameProcess reports whether p and o may be one process: they have one address, or report one run_id in INFO.
-func (p *peer) sameProcess(o *peer) bool {
-	return p.addr.Same(o.addr) || p.link.processID != "" && p.link.processID == o.link.processID
-}
+func (l *link) identifiedNow() bool { return l.cmd.state == connUp && l.identity.IsCurrent }
 
 // announces reports whether a is the address that announce-ip gives this Sentinel.
 func (c *Core) announces(a replication.Addr) bool {

@@ -30,7 +30,7 @@ func TestOpinionRequestedBeforeASuspendIsStale(t *testing.T) {
 	}}
 	for _, slept := range []time.Duration{0, time.Minute} {
 		r, _, p := leading(t)
-		p.link.identified = true
+		p.link.identity.IsCurrent = true
 		r.c.handleOpinionReply(p, down, pending{slept: slept})
 		require.Equal(t, slept == 0, p.reportsDown(r.c), "suspended for %v", slept)
 	}

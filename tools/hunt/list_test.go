@@ -234,7 +234,7 @@ var defects = []defect{
 		{"sentinel/internal/peermsg/identity.go", "		return ProofConfirmed\n	}\n	return ProofRefuted", "		return ProofConfirmed\n	}\n	return ProofConfirmed"},
 	}},
 	{name: "a peer with a refuted identity stops counting as a voter", transcript: "hello-forged.txt", shows: `BROKEN .* I-13: .*`, edits: []edit{
-		{"sentinel/peer_identity.go", "return p.link.proof != peermsg.ProofRefuted || p.isEstablished", "return p.link.proof != peermsg.ProofRefuted"},
+		{"sentinel/peer_identity.go", "return p.link.identity.Proof != peermsg.ProofRefuted || p.isEstablished", "return p.link.identity.Proof != peermsg.ProofRefuted"},
 	}},
 	{name: "any replica that was moved counts as left behind", transcript: "fix-slave-config.txt", shows: `s1 \+3\d\.\d+s \+fix-slave-config`, edits: []edit{
 		{"sentinel/failover_stray.go", "if r.joinedAt != never && !r.restartedWithOtherSource() {\n\t\treturn false", "if r.joinedAt != never && !r.restartedWithOtherSource() {\n\t\treturn true"},
