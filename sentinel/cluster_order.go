@@ -88,7 +88,7 @@ func (c *Core) sendClusterFailover(m *master, r *replica) bool {
 //
 // Rule: CL-35.
 func (c *Core) withdrawOrder(r *replica) {
-	if slices.ContainsFunc(r.link.cmd.pending.all(), func(p pending) bool { return p.kind == sendClusterOrder }) {
+	if slices.ContainsFunc(r.link.cmd.pending.All(), func(p pending) bool { return p.kind == sendClusterOrder }) {
 		c.reconnectLink(r.link)
 	}
 }

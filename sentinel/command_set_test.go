@@ -278,7 +278,7 @@ func TestNewAnnouncementIsTold(t *testing.T) {
 
 // hello is the tag of the hello that is in flight to the first master.
 func (r *rig) hello() Tag {
-	for _, p := range r.c.masters[0].link.cmd.pending.all() {
+	for _, p := range r.c.masters[0].link.cmd.pending.All() {
 		if p.kind == sendHello {
 			return p.tag
 		}

@@ -62,7 +62,7 @@ func (c *Core) checkWallClock(from Stamp, in Input) {
 func (c *Core) ageObservations(d time.Duration) {
 	d = min(d, 365*24*time.Hour) // everything has expired after a year, and the cap prevents overflow
 	for _, cn := range c.conns { // map order does not matter, because connections are independent
-		cn.pending.backdate(d)
+		cn.backdatePending(d)
 	}
 	for _, m := range c.masters {
 		m.eachInstance(func(i *instance) {

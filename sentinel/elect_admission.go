@@ -22,7 +22,7 @@ func (m *master) peersBusy() bool {
 	for _, p := range m.peers {
 		switch {
 		case !p.connected() || p.isDisplaced():
-		case p.link.cmd.pending.elections >= quorum.MaxUnansweredElections:
+		case p.link.cmd.pendingElections >= quorum.MaxUnansweredElections:
 			busy++
 		default:
 			ready++

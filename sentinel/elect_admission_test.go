@@ -14,7 +14,7 @@ func TestElectionIsQueuedOnlyWhileItNeedsABusyPeer(t *testing.T) {
 	f := newCrowd(t, 2, 2, true)
 	f.run(2 * time.Second)
 	c, first, second := f.c, f.c.masters[0], f.c.masters[1]
-	setUnanswered := func(peer, elections int) { first.peers[peer].link.cmd.pending.elections = elections }
+	setUnanswered := func(peer, elections int) { first.peers[peer].link.cmd.pendingElections = elections }
 	setUnanswered(0, quorum.MaxUnansweredElections)
 	require.False(t, first.peersBusy(), "the other peer completes the majority")
 	setUnanswered(1, quorum.MaxUnansweredElections)

@@ -82,7 +82,7 @@ func (c *Core) mayStillReply(m *master, r *replica) bool {
 func (c *Core) withdrawPromotions(m *master) {
 	isPromotion := func(p pending) bool { return p.kind == sendOrder && p.order.promotes() }
 	for _, r := range m.replicas {
-		if slices.ContainsFunc(r.link.cmd.pending.all(), isPromotion) {
+		if slices.ContainsFunc(r.link.cmd.pending.All(), isPromotion) {
 			c.reconnectLink(r.link)
 		}
 	}

@@ -37,7 +37,7 @@ func (i *instance) awaitsUnpause() bool {
 	if i.kind == kindMaster && (f.demoteLater || f.switchover.IsRewritingConfig) && f.switchover.IsPaused {
 		return true
 	}
-	return slices.ContainsFunc(i.link.cmd.pending.all(), func(p pending) bool { return p.order != nil && p.order.unpause })
+	return slices.ContainsFunc(i.link.cmd.pending.All(), func(p pending) bool { return p.order != nil && p.order.unpause })
 }
 
 // On Redis 6.2 the end of FAILOVER also ends CLIENT PAUSE. There the leader takes

@@ -35,7 +35,7 @@ func (r *rig) up(i *instance, info string) {
 
 // tell replies to the pending INFO request of i.
 func (r *rig) tell(i *instance, info string) []Effect {
-	for _, p := range i.link.cmd.pending.all() {
+	for _, p := range i.link.cmd.pending.All() {
 		if p.kind == sendInfo {
 			return r.step(Answer{Tag: p.tag, Value: resp.Str(info)})
 		}
@@ -106,7 +106,7 @@ func TestCoordinatedIsPrepared(t *testing.T) {
 			require.Empty(t, told(r.do("sentinel", "failover", "mm", "COORDINATED")), "it asks first")
 			var es []Effect
 			answer := func(i *instance, info, probe string) {
-				for _, p := range append([]pending(nil), i.link.cmd.pending.all()...) {
+				for _, p := range append([]pending(nil), i.link.cmd.pending.All()...) {
 					switch p.kind {
 					case sendProbe:
 						es = append(es, r.step(Answer{Tag: p.tag, Value: resp.Err(probe)})...)

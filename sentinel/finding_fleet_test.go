@@ -111,7 +111,7 @@ func TestOnlyALastingPauseIsAFinding(t *testing.T) {
 				w.c.pauseProbeReply(m.link)
 			}
 			m.link.pub.lastMessageAt = w.now.Mono
-			for _, p := range append([]pending{}, m.link.cmd.pending.all()...) {
+			for _, p := range append([]pending{}, m.link.cmd.pending.All()...) {
 				if isPaused && p.kind.blockedByPause() {
 					break
 				}

@@ -12,6 +12,7 @@ import (
 	"gosentinel/sentinel/internal/connerr"
 	"gosentinel/sentinel/internal/hello"
 	"gosentinel/sentinel/internal/names"
+	"gosentinel/sentinel/internal/pipeline"
 	"gosentinel/sentinel/internal/problems"
 )
 
@@ -41,8 +42,10 @@ type conn struct {
 	hasReplied    bool          // it has received a reply
 	earlyEnds     connerr.EarlyEnds
 	sent          uint64 // numbers the tags
-	pending       pendingQueue
+	pending       pipeline.Queue[pending]
 	ping          *Send // cached by pingSend
+
+	pendingElections int // the pending vote requests with isFirstOfElection, which is about one per election (E-19)
 
 	ip              string        // the IP that was dialled
 	upAt            time.Duration // when it was established

@@ -46,7 +46,7 @@ func (c *Core) dialIfDue(l *link, cn *conn) {
 	if addr.IP == "" {
 		return
 	}
-	invariant.That(cn.id == 0 && cn.pending.len() == 0, "B-110", "opening a connection that is already open")
+	invariant.That(cn.id == 0 && cn.pending.Len() == 0, "B-110", "opening a connection that is already open")
 	cn.id, cn.state, cn.sent, cn.hasReplied = c.nextLinkID(), connOpening, 0, false
 	cn.lastMessageAt = c.now.Mono
 	c.conns[cn.id] = cn
@@ -316,7 +316,7 @@ func (c *Core) replaceCommandConn(l *link) {
 func (c *Core) releaseConn(cn *conn) {
 	invariant.That(c.conns[cn.id] == cn, "B-110", "closing a connection that is not open")
 	delete(c.conns, cn.id)
-	for _, p := range cn.pending.all() {
+	for _, p := range cn.pending.All() {
 		if p.kind == sendDelivery {
 			c.endDelivery(p.delivery)
 		}
@@ -335,10 +335,11 @@ func (c *Core) releaseConn(cn *conn) {
 			p.inst.peer.peerOpinion.queryLost()
 		}
 	}
-	if cn.pending.elections > 0 {
+	if cn.pendingElections > 0 {
 		c.admission.freeRoom()
 	}
-	cn.pending.clear()
+	cn.pending.Clear()
+	cn.pendingElections = 0
 	cn.id, cn.state, cn.localIP, cn.ping = 0, connClosed, "", nil
 }
 

@@ -86,7 +86,7 @@ func TestErrorsOfInstancesAreTold(t *testing.T) {
 			}
 			tag := w.lastSend(tc.port, false, tc.command)
 			cn := w.c.conns[tag.Link()]
-			sent, ok := cn.pending.take(tag)
+			sent, ok := cn.takePending(tag)
 			require.True(t, ok)
 			say := func(v resp.Value) []string {
 				w.c.now = w.now

@@ -29,7 +29,7 @@ func (l *link) watchesPause() bool {
 
 // pendingPublish returns the PUBLISH that the server must reply to next, or nil.
 func (l *link) pendingPublish() *pending {
-	queue := l.cmd.pending.all()
+	queue := l.cmd.pending.All()
 	if len(queue) == 0 || !queue[0].kind.blockedByPause() || !l.watchesPause() {
 		return nil
 	}
@@ -96,7 +96,7 @@ func (c *Core) pauseProbeReply(l *link) {
 func (c *Core) replacePausedConnection(l *link) {
 	i := l.users[0]
 	c.logLine(event.LevelNotice, clientpause.LogLine(i.describe(c), l.hasPubSub))
-	discarded := slices.Clone(l.cmd.pending.all())
+	discarded := slices.Clone(l.cmd.pending.All())
 	l.pause.RecordBlocked(c.now.Mono)
 	c.replaceCommandConn(l)
 	c.touch(&i.of.node)

@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"slices"
 	"time"
 
 	"gosentinel/internal/base/invariant"
@@ -71,69 +72,30 @@ const (
 	sendClusterImports // INFO commandstats
 )
 
-// pendingQueue is the queue of a connection's Sends that await replies, oldest first. Replies arrive in that order, except
-// that a Send that waited for the disk can be overtaken. A search from the head is therefore short, even on a
-// connection that thousands of masters share. The zero value is empty.
-type pendingQueue struct {
-	list []pending
-	head int // the entries before it have been removed
-	// elections counts the vote requests with isFirstOfElection set, which is about one per election (E-19).
-	elections int
-}
-
-func (q *pendingQueue) len() int { return len(q.list) - q.head }
-
-func (q *pendingQueue) all() []pending { return q.list[q.head:] }
-
-// backdate backdates the pending commands after the host was suspended for d, because their replies may have been buffered
-// that long and must not count as fresh. PINGs are exempt: a reply shows that the instance is alive, whenever the PING
-// was sent.
-func (q *pendingQueue) backdate(d time.Duration) {
-	for k := q.head; k < len(q.list); k++ {
-		if q.list[k].kind != sendPing {
-			q.list[k].sentAt -= d
-			q.list[k].slept += d
+// backdatePending backdates the pending commands after the host was suspended for d, because their replies may have been
+// buffered that long and must not count as fresh. PINGs are exempt: a reply shows that the instance is alive, whenever
+// the PING was sent.
+func (cn *conn) backdatePending(d time.Duration) {
+	queue := cn.pending.All()
+	for k := range queue {
+		if queue[k].kind != sendPing {
+			queue[k].sentAt -= d
+			queue[k].slept += d
 		}
 	}
 }
 
-func (q *pendingQueue) clear() {
-	clear(q.list)
-	q.list, q.head, q.elections = q.list[:0], 0, 0
-}
-
-func (q *pendingQueue) push(p pending) {
-	// Reuse the space before head instead of growing, if that frees more than half of the list.
-	if len(q.list) == cap(q.list) && q.head > len(q.list)/2 {
-		n := copy(q.list, q.list[q.head:])
-		clear(q.list[n:])
-		q.list, q.head = q.list[:n], 0
+// takePending removes and returns the oldest pending command with this tag.
+func (cn *conn) takePending(tag Tag) (pending, bool) {
+	k := slices.IndexFunc(cn.pending.All(), func(p pending) bool { return p.tag == tag })
+	if k < 0 {
+		return pending{}, false
 	}
-	q.list = append(q.list, p)
+	p := cn.pending.Remove(k)
 	if p.isFirstOfElection {
-		q.elections++
+		cn.pendingElections--
 	}
-}
-
-// take removes and returns the oldest entry with this tag.
-func (q *pendingQueue) take(tag Tag) (p pending, ok bool) {
-	for k := q.head; k < len(q.list); k++ {
-		if q.list[k].tag != tag {
-			continue
-		}
-		p = q.list[k]
-		if p.isFirstOfElection {
-			q.elections--
-		}
-		// Close the gap by moving the few entries before it, not the many after it.
-		copy(q.list[q.head+1:k+1], q.list[q.head:k])
-		q.list[q.head] = pending{}
-		if q.head++; q.head == len(q.list) {
-			q.list, q.head = q.list[:0], 0
-		}
-		return p, true
-	}
-	return p, false
+	return p, true
 }
 
 // sendNow sends commands on cn without waiting for the disk. They must not depend on unsaved state.
@@ -155,7 +117,10 @@ func (c *Core) addPending(cn *conn, p pending, cmds [][]string) *Send {
 		cn.sent++
 	}
 	p.tag, p.sentAt = makeTag(cn.id, cn.sent), c.now.Mono
-	cn.pending.push(p)
+	cn.pending.Push(p)
+	if p.isFirstOfElection {
+		cn.pendingElections++
+	}
 	c.watchPublish(cn.link)
 	return &Send{Link: cn.id, Tag: p.tag, Cmds: cmds}
 }
@@ -197,12 +162,12 @@ func (c *Core) handleAnswer(in *Answer) {
 	}
 	// Read this before take shortens the queue.
 	full := cn.link.isFull()
-	p, ok := cn.pending.take(in.Tag)
+	p, ok := cn.takePending(in.Tag)
 	if !ok {
 		return
 	}
 	// The peer has just dropped below its limit of pending elections, so a queued election may start (E-19).
-	if p.isFirstOfElection && cn.pending.elections == quorum.MaxUnansweredElections-1 {
+	if p.isFirstOfElection && cn.pendingElections == quorum.MaxUnansweredElections-1 {
 		c.admission.freeRoom()
 	}
 	if p.kind.blockedByPause() && cn.link.watchesPause() {

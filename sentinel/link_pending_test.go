@@ -12,12 +12,9 @@ import (
 //
 // Rule: I-16, E-34.
 func TestWhatWasAskedBeforeASleepIsOlder(t *testing.T) {
-	var q pendingQueue
-	q.list = []pending{{kind: sendPing, sentAt: time.Minute}, {isVoteRequest: true, sentAt: time.Minute}, {isVoteRequest: true, sentAt: time.Minute}}
-	q.head = 1
-	q.backdate(time.Second)
-	require.Equal(t, []pending{{kind: sendPing, sentAt: time.Minute}, {isVoteRequest: true, sentAt: 59 * time.Second, slept: time.Second}, {isVoteRequest: true, sentAt: 59 * time.Second, slept: time.Second}}, q.list)
-	q.head = 0
-	q.backdate(time.Second)
-	require.Equal(t, time.Minute, q.list[0].sentAt)
+	var cn conn
+	cn.pending.Push(pending{kind: sendPing, sentAt: time.Minute})
+	cn.pending.Push(pending{isVoteRequest: true, sentAt: time.Minute})
+	cn.backdatePending(time.Second)
+	require.Equal(t, []pending{{kind: sendPing, sentAt: time.Minute}, {isVoteRequest: true, sentAt: 59 * time.Second, slept: time.Second}}, cn.pending.All())
 }

@@ -82,7 +82,7 @@ func (l *link) pingDue(c *Core) time.Duration {
 }
 
 // isFull reports whether l has so many pending commands that periodic ones must wait for a reply.
-func (l *link) isFull() bool { return l.cmd.pending.len() >= maxPending*len(l.users) }
+func (l *link) isFull() bool { return l.cmd.pending.Len() >= maxPending*len(l.users) }
 
 // ping sends a PING, unless the link is full.
 //
@@ -103,7 +103,7 @@ func (c *Core) ping(l *link) {
 	if !l.isPingPending {
 		l.isPingPending, l.pendingSince, l.pendingStall = true, c.now.Mono, c.totalStallTime
 	}
-	l.cmd.pending.push(pending{tag: makeTag(l.cmd.id, pingNumber), kind: sendPing, inst: l.users[0], sentAt: c.now.Mono})
+	l.cmd.pending.Push(pending{tag: makeTag(l.cmd.id, pingNumber), kind: sendPing, inst: l.users[0], sentAt: c.now.Mono})
 	c.emitNow(l.pingSend())
 }
 

@@ -167,7 +167,7 @@ func (c *Core) unansweredSince(l *link) time.Duration {
 	if l.pub.state == connUp {
 		answeredAt = max(answeredAt, l.pub.lastMessageAt)
 	}
-	for _, p := range l.cmd.pending.all() {
+	for _, p := range l.cmd.pending.All() {
 		if p.kind == sendPing && p.sentAt > answeredAt {
 			return p.sentAt
 		}

@@ -38,7 +38,7 @@ func (r *rig) meet(i int, list resp.Value) {
 		r.step(LinkUp{Link: p.link.cmd.id, Local: "10.0.0.9"})
 	}
 	for range 2 { // the hello, then the list request
-		for _, q := range append([]pending(nil), p.link.cmd.pending.all()...) {
+		for _, q := range append([]pending(nil), p.link.cmd.pending.All()...) {
 			switch q.kind {
 			case sendIdentity:
 				r.step(Answer{Tag: q.tag, Value: resp.Str(p.runID)})

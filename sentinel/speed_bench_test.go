@@ -57,7 +57,7 @@ func tickStep(f *crowd) func() { return func() { f.c.Step(f.now, Tick{}) } }
 func pingStep(f *crowd) func() {
 	l := f.someReplica().link
 	l.isPingPending = false
-	l.cmd.pending.clear()
+	l.cmd.pending.Clear()
 	var pong Answer
 	var in Input
 	return func() {
@@ -85,8 +85,8 @@ func infoStep(line, other string) func(f *crowd) func() {
 		}
 		k := 0
 		return func() {
-			r.link.cmd.pending.clear()
-			r.link.cmd.pending.push(pending{tag: makeTag(r.link.cmd.id, tagMask), kind: sendInfo, inst: &r.instance})
+			r.link.cmd.pending.Clear()
+			r.link.cmd.pending.Push(pending{tag: makeTag(r.link.cmd.id, tagMask), kind: sendInfo, inst: &r.instance})
 			f.c.Step(f.now, ins[k%len(ins)])
 			k++
 		}

@@ -260,7 +260,7 @@ var defects = []defect{
 		{"sentinel/detect_sleep.go", "\t\tc.ageObservations(jump.Abs())\n", ""},
 	}},
 	{name: "what was asked before a sleep is as old as its answer", test: "TestWhatWasAskedBeforeASleepIsOlder", edits: []edit{
-		{"sentinel/link_pending.go", "if q.list[k].kind != sendPing {", "if false {"},
+		{"sentinel/link_pending.go", "if queue[k].kind != sendPing {", "if false {"},
 	}},
 	{name: "a refused SLAVEOF is repeated after a vote", test: "TestNoSlaveOfAloneAfterAVote", edits: []edit{
 		{"sentinel/failover_order.go", "i.replica != nil && c.mayBePromotedByPeer(m, i.replica):", "false:"},
