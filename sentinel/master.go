@@ -1,7 +1,6 @@
 package sentinel
 
 import (
-	"strings"
 	"time"
 
 	"gosentinel/conf"
@@ -150,8 +149,7 @@ func (m *master) commandName(command string) string {
 	return command
 }
 
-// deriveOptions recomputes derivedOptions, and must follow every change of the options. If a command is renamed twice, the
-// first entry applies.
+// deriveOptions recomputes derivedOptions, and must follow every change of the options.
 func (m *master) deriveOptions() {
 	o := &m.options
 	m.downAfter, m.failoverTimeout, m.rebootDownAfter = capDuration(o.DownAfter), capDuration(o.FailoverTimeout), capDuration(o.RebootDownAfter)
@@ -159,17 +157,7 @@ func (m *master) deriveOptions() {
 		m.refusedAfter = max(m.refusedAfter, minRefusedAfter)
 	}
 	m.unreachableAfter = capDuration(o.UnreachableAfter)
-	m.renamedCommands = nil
-	for _, r := range o.Renames {
-		command := strings.ToUpper(r.Old)
-		if _, ok := m.renamedCommands[command]; ok {
-			continue
-		}
-		if m.renamedCommands == nil {
-			m.renamedCommands = map[string]string{}
-		}
-		m.renamedCommands[command] = r.New
-	}
+	m.renamedCommands = o.RenamedCommands()
 }
 
 func (m *master) findReplica(addr replication.Addr) *replica {
