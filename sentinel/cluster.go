@@ -31,18 +31,12 @@ type redisCluster struct {
 	template master
 	shards   []*master
 
-	reports         cluster.Map   // the merged CLUSTER NODES replies, from which view is built
-	view            *cluster.View // nil until a node has sent a usable reply
-	viewAt          time.Duration // when the last complete CLUSTER NODES reply was accepted, or never
-	viewRequestedAt time.Duration // when one was last requested from a reachable node, or never
-	changedAt       time.Duration // when the view or a node's CLUSTER INFO last changed, or never
-	returnedAt      time.Duration // when a master last came back while others were down
-	lastDownAt      time.Duration // when a master last went down, or never
-	openChangedAt   time.Duration // when a node last reported a change in its open slots
-	members         cluster.Members
-	loggedProblems  problems.Set // limits repeated log lines about unusable replies
-	sweep           sweeper
-	seedError       string // why there is no view yet; "" once a reply was accepted
+	*cluster.Topology
+	returnedAt     time.Duration // when a master last came back while others were down
+	lastDownAt     time.Duration // when a master last went down, or never
+	loggedProblems problems.Set  // limits repeated log lines about unusable replies
+	seedError      string        // why there is no view yet; "" once a reply was accepted
+	sweepState
 
 	seedLink      LinkID           // the connection to a seed; 0 if there is none
 	seedAddr      replication.Addr // that seed's address
@@ -50,40 +44,26 @@ type redisCluster struct {
 	nextSeed      int              // counts the attempts, so that the seeds take turns
 	lastRunAt     time.Duration    // when act last did the periodic work, or never
 	bumps         cluster.Bumps
-	upkeep        upkeepState
-	pendingForget *forgetOperation // the CLUSTER FORGET in progress, or nil
+	stability     cluster.Stability
+	moves         cluster.MovePacer // paces the restoration of roles
+	pendingForget *forgetOperation  // the CLUSTER FORGET in progress, or nil
 }
 
 // shard is the additional state of a master that represents a shard of a cluster.
 type shard struct {
-	of           *redisCluster
-	owner        string          // the ID of the node that owns its slots; "" until a view has shown it
-	nodes        []string        // the IDs of all its nodes
-	slots        []cluster.Range // as of the last view that had the shard; nil until then
-	savedNodes   []string        // the node IDs that are saved in the file, sorted
-	missingSince time.Duration   // since when the view has lacked the shard; never if the view has it
-	stranded     bool            // during this outage of its master, there was a time without a majority of masters
-	// epochAtSwitch is the cluster's config epoch for these slots at this Sentinel's last switch. A node that claims the slots
-	// without a higher epoch has missed that switch.
-	epochAtSwitch  uint64
+	of *redisCluster
+	cluster.Ownership
+	savedNodes     []string // the node IDs that are saved in the file, sorted
+	hold           cluster.Hold
 	takeoverTarget replication.Addr // the node that was last sent TAKEOVER; it may have complied even if it did not reply
 	takeoverSentAt time.Duration    // when that was sent
-	held           bool             // the last decision in updateShardHold was to wait
-	holdEndedAt    time.Duration    // when the last such wait ended
-
-	importedAt time.Duration // when a replica last reported newly imported keys, or never
-	holdLogged bool          // the current hold has been logged
-
-	ownerData replication.Process // the master's data when it last identified itself as the owner
+	importedAt     time.Duration    // when a replica last reported newly imported keys, or never
 }
 
 const (
-	maxShards          = 500              // per cluster (CL-4)
-	seedTimeout        = 2 * time.Second  // the timeout for a seed's reply
-	viewPeriod         = 10 * time.Second // the period of routine CLUSTER NODES polls (CL-11)
-	shardRemovalDelay  = 10 * time.Second // how long a shard must have no slots before it is removed
-	settlePeriod       = time.Minute      // how long the view must be stable before shards are renamed (CL-5)
-	settingsPollPeriod = time.Minute      // the period of CONFIG GET polls (CL-11)
+	maxShards          = 500             // per cluster (CL-4)
+	seedTimeout        = 2 * time.Second // the timeout for a seed's reply
+	settingsPollPeriod = time.Minute     // the period of CONFIG GET polls (CL-11)
 )
 
 // addCluster starts to monitor a cluster. Its shards are added when a node has described them.
@@ -96,10 +76,10 @@ func (c *Core) addCluster(name string, seeds []conf.Endpoint, options conf.Optio
 
 func (c *Core) newCluster(name string, seeds []conf.Endpoint, options conf.Options) *redisCluster {
 	rc := &redisCluster{
-		name: name, seeds: seeds, members: cluster.Members{},
-		viewAt: never, viewRequestedAt: never, changedAt: never, lastDownAt: never, seedDialedAt: never, lastRunAt: never,
+		name: name, seeds: seeds, Topology: cluster.NewTopology(),
+		lastDownAt: never, seedDialedAt: never, lastRunAt: never,
+		stability: cluster.Stability{Since: never}, moves: cluster.NewMovePacer(never),
 	}
-	rc.upkeep = upkeepState{stableSince: never, moves: cluster.NewMovePacer(never)}
 	rc.template.options = options
 	rc.template.instance = newInstance(c, kindMaster, &rc.template, replication.Addr{Host: seeds[0].Host, Port: seeds[0].Port})
 	rc.template.name = name
@@ -116,12 +96,17 @@ func (c *Core) loadCluster(f *conf.Cluster) error {
 	for _, s := range f.Shards {
 		of := *s
 		of.Options = rc.shardOptions()
-		if err := c.loadMaster(&of, &shard{of: rc, missingSince: never, importedAt: never, nodes: slices.Clone(s.Nodes), savedNodes: slices.Clone(s.Nodes)}); err != nil {
+		if err := c.loadMaster(&of, rc.newShard(s.Nodes)); err != nil {
 			return err
 		}
-		rc.reports.Remember(s.Nodes)
+		rc.Reports.Remember(s.Nodes)
 	}
 	return nil
+}
+
+// newShard returns the state of a shard whose saved node IDs are nodes.
+func (rc *redisCluster) newShard(nodes []string) *shard {
+	return &shard{of: rc, Ownership: cluster.NewOwnership(rc.Topology, nodes), savedNodes: slices.Clone(nodes), importedAt: never}
 }
 
 // clusterNamed returns nil if no cluster has that name.
@@ -151,9 +136,9 @@ func (rc *redisCluster) shardOptions() conf.Options {
 
 // pruneMembers drops the entries of addresses that belong to no shard any more.
 func (rc *redisCluster) pruneMembers() {
-	known := make([]replication.Addr, 0, len(rc.members))
+	known := make([]replication.Addr, 0, len(rc.Members))
 	rc.eachNode(func(i *instance) { known = append(known, i.addr) })
-	rc.members.Keep(known)
+	rc.Members.Keep(known)
 }
 
 // eachNode calls f for all nodes of all shards.
@@ -169,7 +154,7 @@ func (rc *redisCluster) eachNode(f func(i *instance)) {
 // act runs a pending sweep and, once per period, the work that concerns the whole cluster. TILT suspends that work,
 // because it relies on timers.
 func (rc *redisCluster) act(c *Core) {
-	if c.now.Mono >= rc.sweepDue() {
+	if c.now.Mono >= rc.sweep.Due() {
 		c.sweepFailedShards(rc)
 	}
 	if c.now.Mono < rc.due(c) && rc.lastRunAt != never {
@@ -192,7 +177,7 @@ func (rc *redisCluster) due(*Core) time.Duration {
 	if rc.lastRunAt == never {
 		return 0
 	}
-	return min(rc.lastRunAt+rc.period(), rc.sweepDue())
+	return min(rc.lastRunAt+rc.period(), rc.sweep.Due())
 }
 
 // period is the interval of the periodic work. It is short while epochs are being raised, one node per period.
@@ -213,7 +198,7 @@ func (c *Core) querySeed(rc *redisCluster) {
 		c.emitNow(Hangup{Link: rc.seedLink})
 		c.failSeedQuery(rc, diagnose.SeedTimedOut)
 	}
-	hasFreshView := len(rc.shards) > 0 && now-rc.viewAt < 2*viewPeriod
+	hasFreshView := len(rc.shards) > 0 && now-rc.ViewAt < 2*cluster.ViewPeriod
 	if rc.seedLink != 0 || hasFreshView {
 		return
 	}
@@ -248,7 +233,7 @@ func (c *Core) failSeedQuery(rc *redisCluster, why string) {
 // is no view, it also keeps the reason for findings and explanations.
 func (c *Core) recordUnusableTopology(rc *redisCluster, at replication.Addr, why string) {
 	name := c.replicaName(at)
-	if rc.view == nil {
+	if rc.View == nil {
 		rc.seedError = name + ": " + why
 	}
 	if rc.loggedProblems.Begin(c.now.Mono, problems.Cluster, name+why) {
@@ -269,9 +254,9 @@ func (c *Core) handleSeedReply(rc *redisCluster, v resp.Value) {
 // Rule: CL-11.
 func (c *Core) pollClusterNode(i *instance) {
 	rc, now, cn := i.of.shard.of, c.now.Mono, &i.link.cmd
-	member, word := rc.members.Writable(i.addr), i.link.commandName("CLUSTER")
+	member, word := rc.Members.Writable(i.addr), i.link.commandName("CLUSTER")
 	// A replica's CLUSTER INFO is urgent only during an outage and while epochs are being raised.
-	if i.kind == kindMaster || now-member.StateAt >= viewPeriod || rc.hasMasterDown() || rc.bumps.IsPending() {
+	if i.kind == kindMaster || now-member.StateAt >= cluster.ViewPeriod || rc.hasMasterDown() || rc.bumps.IsPending() {
 		c.sendNow(cn, pending{kind: sendClusterInfo, inst: i}, []string{word, "INFO"})
 	}
 	isReachable := i.isUpAndConnected()
@@ -279,7 +264,7 @@ func (c *Core) pollClusterNode(i *instance) {
 	if askNodes {
 		member.NodesRequestedAt = now
 		if isReachable { // otherwise another node must still refresh the view
-			rc.viewRequestedAt = now
+			rc.ViewRequestedAt = now
 		}
 		c.sendNow(cn, pending{kind: sendClusterNodes, inst: i}, []string{word, "NODES"})
 	}
@@ -299,7 +284,7 @@ func (rc *redisCluster) needsOwnReport(i *instance, member *cluster.Member, now 
 	if m.sdown {
 		// The node may be promoted, or may have been elected already.
 		predatesOutageOrConnection := member.NodesReportedAt <= max(m.sdownSince, i.link.cmd.dialedAt)
-		if predatesOutageOrConnection || now-member.NodesReportedAt >= max(time.Second, rc.pollPeriod(rc.sweep.down)) {
+		if predatesOutageOrConnection || now-member.NodesReportedAt >= max(time.Second, rc.PollPeriod(rc.mastersDown)) {
 			return true
 		}
 	}
@@ -311,18 +296,14 @@ func (rc *redisCluster) needsOwnReport(i *instance, member *cluster.Member, now 
 // shouldRefreshViewFrom reports whether to refresh the view from the reachable node i. After a change any node will do,
 // at most once a second. The routine refresh goes to the nodes in turn.
 func (rc *redisCluster) shouldRefreshViewFrom(i *instance, now time.Duration) bool {
-	hasChanged := rc.changedAt > rc.viewRequestedAt || rc.changedAt >= rc.viewAt
-	if hasChanged && now-rc.viewRequestedAt >= time.Second {
-		return true
-	}
-	return now-rc.viewRequestedAt >= viewPeriod && rc.isNextToPoll(i)
+	return rc.NeedsUrgentRefresh(now) || rc.NeedsRoutineRefresh(now) && rc.isNextToPoll(i)
 }
 
 // isNextToPoll reports whether no reachable node has gone longer than i without a CLUSTER NODES poll. The nodes take turns
 // because their views differ: each suspects other nodes of having failed.
 func (rc *redisCluster) isNextToPoll(i *instance) bool {
-	asked := rc.members.At(i.addr).NodesRequestedAt
-	earlier := func(o *instance) bool { return o.isUpAndConnected() && rc.members.At(o.addr).NodesRequestedAt < asked }
+	asked := rc.Members.At(i.addr).NodesRequestedAt
+	earlier := func(o *instance) bool { return o.isUpAndConnected() && rc.Members.At(o.addr).NodesRequestedAt < asked }
 	return !slices.ContainsFunc(rc.shards, func(m *master) bool {
 		return earlier(&m.instance) || slices.ContainsFunc(m.replicas, func(r *replica) bool { return earlier(&r.instance) })
 	})
@@ -335,11 +316,11 @@ func (c *Core) handleNodeReply(i *instance, is sendKind, v resp.Value) {
 	}
 	rc := i.of.shard.of
 	if i.replica != nil {
-		i.replica.noteForeignCopy()
+		i.of.shard.RecordCopy(i.addr, &i.info, i.replica.copiedOtherNode())
 	}
 	switch is {
 	case sendClusterInfo:
-		c.handleClusterInfo(rc, rc.members.Writable(i.addr), v)
+		c.handleClusterInfo(rc, rc.Members.Writable(i.addr), v)
 	case sendClusterNodes:
 		c.handleClusterNodes(rc, i, v)
 	case sendClusterSelf:
@@ -347,7 +328,7 @@ func (c *Core) handleNodeReply(i *instance, is sendKind, v resp.Value) {
 	case sendClusterImports:
 		c.handleImportCount(rc, i, v)
 	case sendClusterSettings:
-		member := rc.members.Writable(i.addr)
+		member := rc.Members.Writable(i.addr)
 		member.Timeout, member.MayServePartially = cluster.ParseSettings(v, member.Timeout, maxDuration)
 	case sendClusterOrder:
 		c.handleClusterFailoverReply(i, v)
@@ -368,7 +349,7 @@ func (c *Core) handleClusterInfo(rc *redisCluster, member *cluster.Member, v res
 	wasAwaited := rc.hasMasterDown() && member.StateAt <= rc.lastDownAt
 	affectsDecisions := state.OK != member.State.OK || wasAwaited
 	if member.RecordInfo(state, v.Str, c.now.Mono) {
-		rc.changedAt = c.now.Mono
+		rc.ChangedAt = c.now.Mono
 	}
 	if affectsDecisions {
 		c.sweepFailedShards(rc)
@@ -386,7 +367,7 @@ func (c *Core) handleClusterNodes(rc *redisCluster, i *instance, v resp.Value) {
 			return
 		}
 	}
-	rc.sweep.fullReads++
+	rc.fullReads++
 	nodes, err := cluster.ParseNodes(v.Str)
 	at := rc.seedAddr
 	if i != nil {
@@ -396,7 +377,7 @@ func (c *Core) handleClusterNodes(rc *redisCluster, i *instance, v resp.Value) {
 	switch {
 	case v.Kind == resp.Error:
 		err = errors.New(problems.Printable(v.Str))
-	case err == nil && !rc.reports.Belongs(nodes):
+	case err == nil && !rc.Reports.Belongs(nodes):
 		err = cluster.ErrOtherCluster
 	}
 	if err != nil {
@@ -405,24 +386,18 @@ func (c *Core) handleClusterNodes(rc *redisCluster, i *instance, v resp.Value) {
 		c.recordReplacedNodes(rc)
 		// A replica that was reset owns no slots, whatever the other nodes report, because they do not learn of a
 		// reset. A master may have been reset by mistake, which must not remove its shard.
-		if len(nodes) == 0 || i == nil || i.kind == kindMaster || !rc.reports.Left(nodes, c.now.Mono) {
-			return
+		if i != nil && i.kind != kindMaster && rc.RecordLeft(nodes, c.now.Mono) {
+			c.reconcileShards(rc)
 		}
-		c.rebuildClusterView(rc)
-		c.reconcileShards(rc)
 		return
 	}
-	rc.viewAt = c.now.Mono
-	affectsDecisions := rc.recordOwnReport(i, nodes, c.now.Mono)
-	if rc.reports.Hear(nodes, c.now.Mono) || rc.view == nil {
-		c.rebuildClusterView(rc)
-		affectsDecisions = true
-	}
+	hasNewOwnReport := rc.recordOwnReport(i, nodes, c.now.Mono)
+	hasNewView := rc.Merge(nodes, c.now.Mono)
 	c.recordReplacedNodes(rc)
 	rc.seedError = ""
 	c.reconcileShards(rc)
 	c.bumpUnprovenOwners(rc)
-	if affectsDecisions {
+	if hasNewOwnReport || hasNewView {
 		c.sweepFailedShards(rc)
 	} else if i != nil {
 		c.touch(&i.of.node)
@@ -435,15 +410,9 @@ func (rc *redisCluster) recordOwnReport(i *instance, nodes []cluster.Node, now t
 	if i == nil || cluster.Self(nodes) == nil {
 		return false
 	}
-	member := rc.members.Writable(i.addr)
+	member := rc.Members.Writable(i.addr)
 	isFirst := member.NodesReportedAt <= max(i.link.cmd.dialedAt, i.of.sdownSince)
 	return member.RecordOwnReport(nodes, now) || isFirst
-}
-
-// rebuildClusterView rebuilds the view after the merged reports have changed.
-func (c *Core) rebuildClusterView(rc *redisCluster) {
-	rc.view = rc.reports.View()
-	rc.changedAt = c.now.Mono
 }
 
 // removeCluster stops monitoring a cluster and its shards.
@@ -496,7 +465,7 @@ func (c *Core) masterOfHello(h *hello.Message) *master {
 		return named
 	}
 	// Either the labels differ, or the node was moved to the named shard and promoted there. The nodes will show which.
-	if n := rc.nodeAt(at); named != nil && (n == nil || n.ID != rc.shards[k].shard.owner) {
+	if named != nil && !rc.shards[k].shard.IsOwnerAt(at) {
 		return nil
 	}
 	return rc.shards[k]

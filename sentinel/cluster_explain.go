@@ -23,7 +23,7 @@ func (c *Core) explainCluster(id ReqID, rc *redisCluster, asJSON bool) {
 		c.reply(id, resp.Str(string(text)))
 		return
 	}
-	e := diagnose.ClusterExplanation{Overview: overview, IsUnknown: rc.view == nil, SeedError: rc.seedError}
+	e := diagnose.ClusterExplanation{Overview: overview, IsUnknown: rc.View == nil, SeedError: rc.seedError}
 	for _, i := range rc.refusingMasters() {
 		e.Refusing = append(e.Refusing, c.subject(i))
 	}

@@ -16,7 +16,7 @@ func (c *Core) findShard(m *master, found *diagnose.List) {
 	rc, at := m.shard.of, m.announcedInstance()
 	s := diagnose.Shard{
 		ShardRef: c.shardRef(m), Subject: c.subject(&m.instance), Host: c.hostOf(&m.instance), Replicas: len(m.replicas),
-		IsRefusing: !at.sdown && rc.members.At(at.addr).RefusingSince != never, Interruption: c.interruptionAt(at),
+		IsRefusing: !at.sdown && rc.Members.At(at.addr).RefusingSince != never, Interruption: c.interruptionAt(at),
 	}
 	if m.odown && m.failover.state == stateNone {
 		s.DownFor, s.NodeTimeout = c.now.Mono-m.odownSince, c.decider(rc).Timeout()
@@ -36,7 +36,7 @@ func (c *Core) findShard(m *master, found *diagnose.List) {
 func (c *Core) shardRef(m *master) diagnose.ShardRef {
 	at := m.announcedInstance()
 	ref := diagnose.ShardRef{Cluster: m.shard.of.name, Master: c.subject(at), IsSupervised: m.hasSupervisedServer()}
-	if node := m.shard.of.nodeAt(at.addr); node != nil {
+	if node := m.shard.of.NodeAt(at.addr); node != nil {
 		ref.NodeID = node.ID
 	}
 	return ref
@@ -46,26 +46,26 @@ func (c *Core) shardRef(m *master) diagnose.ShardRef {
 func (c *Core) findClusterWide(rc *redisCluster, found *diagnose.List) {
 	options := &rc.template.options
 	facts := diagnose.Cluster{
-		Name: rc.name, Subject: c.subject(&rc.shards[0].instance), Contact: c.subject(rc.respondingNode()), View: rc.view,
+		Name: rc.name, Subject: c.subject(&rc.shards[0].instance), Contact: c.subject(rc.respondingNode()), View: rc.View,
 		AlwaysTakesOver: options.ClusterTakeover == "always", RestoresRoles: options.ClusterRoles == "restore",
 	}
-	if rc.view != nil {
+	if rc.View != nil {
 		facts.Migrations = c.migrations(rc)
 	}
 	// Brief disagreements are normal while the cluster bus spreads a change.
 	hasLasted := func(since time.Duration) bool { return since != never && c.now.Mono-since >= cluster.FaultGrace }
 	rc.eachNode(func(at *instance) {
-		if hasLasted(rc.members.At(at.addr).MisaddressedSince) {
+		if hasLasted(rc.Members.At(at.addr).MisaddressedSince) {
 			facts.Misaddressed = append(facts.Misaddressed, c.clusterNode(rc, at))
 		}
-		if n := rc.nodeAt(at.addr); n != nil && n.Missing && !at.sdown {
+		if rc.IsForgotten(at.addr) && !at.sdown {
 			facts.Unlisted = append(facts.Unlisted, c.clusterNode(rc, at))
 		}
 	})
 	// During an outage, warnings about the next failure would only distract.
 	if !rc.hasMasterDown() {
 		for _, at := range rc.refusingMasters() {
-			if since := rc.members.At(at.addr).RefusingSince; hasLasted(since) && c.interruptionAt(at) == nil {
+			if since := rc.Members.At(at.addr).RefusingSince; hasLasted(since) && c.interruptionAt(at) == nil {
 				facts.Refusing = append(facts.Refusing, diagnose.RefusingMaster{Subject: c.subject(at), For: c.now.Mono - since})
 			}
 		}
@@ -80,19 +80,11 @@ func (c *Core) findClusterWide(rc *redisCluster, found *diagnose.List) {
 }
 
 func (c *Core) clusterNode(rc *redisCluster, i *instance) diagnose.ClusterNode {
-	return diagnose.ClusterNode{Subject: c.subject(i), IP: i.addr.IP, BusPort: rc.busPort(i)}
+	return diagnose.ClusterNode{Subject: c.subject(i), IP: i.addr.IP, BusPort: rc.BusPortAt(i.addr)}
 }
 
 func (c *Core) placedShard(m *master) diagnose.PlacedShard {
 	return diagnose.PlacedShard{Name: m.name, Host: c.hostOf(m.announcedInstance())}
-}
-
-// busPort returns a node's cluster bus port, or the default for its client port if the view lacks the node.
-func (rc *redisCluster) busPort(i *instance) int {
-	if n := rc.nodeAt(i.addr); n != nil {
-		return n.BusPort()
-	}
-	return i.addr.Port + cluster.BusAbove
 }
 
 // findUnknownCluster adds the finding for a cluster that no node has described yet. Such a cluster may have no shard, so
@@ -100,7 +92,7 @@ func (rc *redisCluster) busPort(i *instance) int {
 //
 // Rule: CL-82.
 func (c *Core) findUnknownCluster(rc *redisCluster, found *diagnose.List) {
-	if rc.view != nil {
+	if rc.View != nil {
 		return
 	}
 	facts := diagnose.UnknownCluster{Name: rc.name, Subject: c.subject(&rc.template.instance), SeedError: rc.seedError}
@@ -115,28 +107,28 @@ func (c *Core) findUnknownCluster(rc *redisCluster, found *diagnose.List) {
 //
 // Rule: CL-82.
 func (c *Core) interruption(rc *redisCluster, at *instance, open cluster.Migration) *diagnose.Interruption {
-	if rc.view.Owns(open.Peer) {
+	if rc.View.Owns(open.Peer) {
 		return nil
 	}
 	if open.Importing {
 		return &diagnose.Interruption{Slot: open.Slot, IsSourceReplaced: true}
 	}
 	var target *instance
-	if peer := rc.view.Node(open.Peer); peer != nil {
+	if peer := rc.View.Node(open.Peer); peer != nil {
 		target = rc.instanceAt(peer.Addr)
 	}
 	if target == nil {
 		return nil // a new master belongs to no shard until it has a slot
 	}
 	// While the former target is down, only the Sentinels know which node has replaced it.
-	return &diagnose.Interruption{Slot: open.Slot, Target: c.subject(target.of.announcedInstance()), SourceID: at.of.shard.owner}
+	return &diagnose.Interruption{Slot: open.Slot, Target: c.subject(target.of.announcedInstance()), SourceID: at.of.shard.Owner}
 }
 
 // interruptionAt returns the first slot migration of a master whose other end a failover has replaced, or nil. It takes
 // the migrations from eachOpenSlot, which omits those that the cluster's view shows as finished.
 func (c *Core) interruptionAt(master *instance) (first *diagnose.Interruption) {
 	rc := master.of.shard.of
-	if len(rc.members.At(master.addr).Open) == 0 {
+	if len(rc.Members.At(master.addr).Open) == 0 {
 		return nil
 	}
 	rc.eachOpenSlot(func(at *instance, open cluster.Migration, _ []string) {
@@ -149,11 +141,11 @@ func (c *Core) interruptionAt(master *instance) (first *diagnose.Interruption) {
 
 // migrations gathers the slot migrations of a cluster that has a view.
 func (c *Core) migrations(rc *redisCluster) diagnose.Migrations {
-	all := diagnose.Migrations{OpenSlots: rc.openSlots(), UnchangedFor: c.now.Mono - rc.openChangedAt}
+	all := diagnose.Migrations{OpenSlots: rc.openSlots(), UnchangedFor: c.now.Mono - rc.OpenChangedAt}
 	for _, m := range rc.shards {
 		at := m.announcedInstance()
 		all.IsInterrupted = all.IsInterrupted || c.interruptionAt(at) != nil
-		if !at.sdown && (rc.members.At(at.addr).MigratesAtomically || cluster.HasAtomicMigration(at.infoText)) {
+		if !at.sdown && (rc.Members.At(at.addr).MigratesAtomically || cluster.HasAtomicMigration(at.infoText)) {
 			all.Atomic = append(all.Atomic, c.replicaName(at.addr))
 		}
 	}

@@ -10,22 +10,10 @@ import (
 	"gosentinel/internal/rules/health"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
-	"gosentinel/sentinel/event"
 )
 
 // This file collects the evidence that an automatic promotion in a cluster loses no more than the replication lag:
 // no slot of the shard is being migrated, and the replica holds the shard's data.
-
-// linesPerSecond is the budget for routine polls of CLUSTER NODES. Each reply has a line for every node, so polling
-// all masters at a fixed period would cost the square of the cluster's size.
-const linesPerSecond = 5000
-
-// pollPeriod is how often each of n nodes may be polled for CLUSTER NODES within that budget.
-//
-// Rule: CL-11.
-func (rc *redisCluster) pollPeriod(n int) time.Duration {
-	return time.Duration(n*len(rc.members)) * time.Second / linesPerSecond
-}
 
 // pollMigrations follows an INFO with the query that reveals slot migrations: CLUSTER NODES at a master, unless
 // askedNodes says that it was just sent, and the count of imported keys at a replica.
@@ -33,7 +21,7 @@ func (rc *redisCluster) pollPeriod(n int) time.Duration {
 // Rule: CL-41, CL-42.
 func (c *Core) pollMigrations(i *instance, askedNodes bool) {
 	rc, now, cn := i.of.shard.of, c.now.Mono, &i.link.cmd
-	member := rc.members.Writable(i.addr)
+	member := rc.Members.Writable(i.addr)
 	// A promotion waits for a count from after the master's SDOWN, so that query ignores the rate limit.
 	isAwaited := i.of.sdown && member.ImportsAt <= i.of.sdownSince
 	if i.kind == kindReplica && (now-member.ImportsAt >= time.Second || isAwaited) {
@@ -42,7 +30,7 @@ func (c *Core) pollMigrations(i *instance, askedNodes bool) {
 	if askedNodes || i.kind != kindMaster && i.role != replication.Master {
 		return
 	}
-	period := rc.pollPeriod(len(rc.shards))
+	period := rc.PollPeriod(len(rc.shards))
 	// A master is exempt from the budget during a migration, and until it has reported after an SDOWN or an import.
 	if len(member.Open) > 0 || member.OpenReportedAt <= max(rc.lastDownAt, i.of.shard.importedAt) {
 		period = min(period, 10*rc.sweepPeriod())
@@ -56,25 +44,20 @@ func (c *Core) pollMigrations(i *instance, askedNodes bool) {
 // that line contradicts the view. If the node is the shard's owner, its data set is recorded for copiedOtherNode.
 func (c *Core) handleOwnLine(rc *redisCluster, i *instance, v resp.Value) {
 	me, open, err := cluster.ParseSelf(v.Str)
-	if n := rc.nodeAt(i.addr); err != nil || n == nil || n.ID != me.ID || !slices.Equal(n.Slots, me.Slots) {
+	if n := rc.NodeAt(i.addr); err != nil || n == nil || n.ID != me.ID || !slices.Equal(n.Slots, me.Slots) {
 		c.handleClusterNodes(rc, i, v)
 		return
 	}
-	if me.ID == i.of.shard.owner && !i.info.Loading {
-		i.of.shard.ownerData = replication.ProcessOf(&i.info)
+	if me.ID == i.of.shard.Owner && !i.info.Loading {
+		i.of.shard.OwnerData = replication.ProcessOf(&i.info)
 	}
 	c.noteOpenSlots(rc, i, open)
 }
 
-// noteOpenSlots records the migrations that a node has just reported. They are kept while the node is down.
+// noteOpenSlots records the migrations that a node has just reported.
 func (c *Core) noteOpenSlots(rc *redisCluster, i *instance, open []cluster.Migration) {
-	member := rc.members.Writable(i.addr)
-	changed := !slices.Equal(member.Open, open)
-	if changed {
-		rc.openChangedAt = c.now.Mono
-	}
-	awaited := member.OpenReportedAt <= rc.lastDownAt // promotions wait for the first report after a master's SDOWN
-	member.Open, member.OpenReportedAt = open, c.now.Mono
+	awaited := rc.Members.At(i.addr).OpenReportedAt <= rc.lastDownAt // promotions wait for the first report after a master's SDOWN
+	changed := rc.RecordOpenSlots(i.addr, open, c.now.Mono)
 	if rc.hasMasterDown() && (changed || awaited) {
 		c.sweepFailedShards(rc)
 	}
@@ -85,7 +68,7 @@ func (c *Core) noteOpenSlots(rc *redisCluster, i *instance, open []cluster.Migra
 //
 // Rule: CL-42.
 func (c *Core) handleImportCount(rc *redisCluster, i *instance, v resp.Value) {
-	m, member := i.of, rc.members.Writable(i.addr)
+	m, member := i.of, rc.Members.Writable(i.addr)
 	awaited := member.ImportsAt <= m.sdownSince
 	grew := member.RecordImports(v.Str, c.now.Mono)
 	if grew {
@@ -104,20 +87,20 @@ func (c *Core) handleImportCount(rc *redisCluster, i *instance, v resp.Value) {
 // Rule: CL-41.
 func (rc *redisCluster) eachOpenSlot(f func(at *instance, open cluster.Migration, owners []string)) {
 	rc.eachNode(func(i *instance) {
-		member, m := rc.members.Find(i.addr), i.of
+		member, m := rc.Members.Find(i.addr), i.of
 		if member == nil || len(member.Open) == 0 {
 			return
 		}
-		n := rc.nodeAt(i.addr)
+		n := rc.NodeAt(i.addr)
 		if n == nil {
 			return
 		}
 		reportsForMaster := m.sdown && !i.sdown
-		if n.ID != m.shard.owner && !reportsForMaster {
+		if n.ID != m.shard.Owner && !reportsForMaster {
 			return
 		}
 		for _, open := range member.Open {
-			if owners := rc.view.Ends(n.ID, open); owners != nil {
+			if owners := rc.View.Ends(n.ID, open); owners != nil {
 				f(i, open, owners)
 			}
 		}
@@ -151,8 +134,8 @@ func (c *Core) promotionRisks(rc *redisCluster, down []*master) map[*master]*clu
 	// A migration that is already known does not account for them, because a second one may have begun.
 	var unseen *cluster.Risk
 	for _, m := range down {
-		if len(down) > 1 && unseen == nil && m.shard.importedAt > rc.members.At(m.addr).OpenReportedAt {
-			unseen = &cluster.Risk{Kind: cluster.RiskUnseenMigration, Source: m.name, Known: migrating[m.shard.owner]}
+		if len(down) > 1 && unseen == nil && m.shard.importedAt > rc.Members.At(m.addr).OpenReportedAt {
+			unseen = &cluster.Risk{Kind: cluster.RiskUnseenMigration, Source: m.name, Known: migrating[m.shard.Owner]}
 		}
 	}
 	risks := map[*master]*cluster.Risk{}
@@ -162,7 +145,7 @@ func (c *Core) promotionRisks(rc *redisCluster, down []*master) map[*master]*clu
 			risks[m] = c.slotMismatch(m)
 			continue
 		}
-		if risk := cmp.Or(migrating[m.shard.owner], unseen, c.slotMismatch(m), c.staleReplicas(m)); risk != nil {
+		if risk := cmp.Or(migrating[m.shard.Owner], unseen, c.slotMismatch(m), c.staleReplicas(m)); risk != nil {
 			risks[m] = risk
 		}
 	}
@@ -174,14 +157,9 @@ func (c *Core) promotionRisks(rc *redisCluster, down []*master) map[*master]*clu
 //
 // Rule: CL-41.
 func (c *Core) slotMismatch(m *master) *cluster.Risk {
-	rc := m.shard.of
 	for _, r := range m.replicas {
-		n, member := rc.nodeAt(r.addr), rc.members.At(r.addr)
-		// Only a recent report of a reachable replica of the owner counts. followsWrongMaster rejects the replicas that are behind.
-		if n == nil || n.Of != m.shard.owner || r.sdown || member.FollowsSlotlessMaster || member.NodesReportedAt <= m.sdownSince {
-			continue
-		}
-		if s := rc.view.ShardOf(n.Of); s != nil && member.MasterSlots != nil && !slices.Equal(s.Slots, member.MasterSlots) {
+		// Only a recent report of a reachable replica counts.
+		if !r.sdown && m.shard.ListsOutdatedSlots(r.addr, m.sdownSince) {
 			return &cluster.Risk{Kind: cluster.RiskOutdatedSlots, Source: r.name}
 		}
 	}
@@ -202,7 +180,7 @@ func (c *Core) staleReplicas(m *master) *cluster.Risk {
 	}
 	limits := d.Limits
 	for k, r := range m.replicas {
-		if r.sdown || r.role != replication.Replica || m.shard.hasNoFailoverFlag(r) {
+		if r.sdown || r.role != replication.Replica || m.shard.of.HasNoFailoverFlag(r.addr) {
 			continue
 		}
 		candidate := d.replicas()[k].Candidate
@@ -227,49 +205,19 @@ func (c *Core) staleReplicas(m *master) *cluster.Risk {
 	return why
 }
 
-// replIDs are the replication IDs that the nodes of a cluster report.
-type replIDs struct {
-	shards     map[string]*master // by ID; nil if several shards report it
-	incomplete bool               // no node of some shard has reported one
-}
-
-// collectReplIDs indexes the shards by replication ID, so that mayHoldOtherShard need not scan the cluster per replica.
-func (rc *redisCluster) collectReplIDs() replIDs {
-	ids := replIDs{shards: map[string]*master{}}
-	reported := map[*master]bool{}
-	rc.eachNode(func(i *instance) {
-		for _, id := range []string{i.info.ReplID, i.info.ReplID2} {
-			if id == "" || id == replication.NoReplID {
-				continue
-			}
-			reported[i.of] = true
-			if other, seen := ids.shards[id]; seen && other != i.of {
-				ids.shards[id] = nil
-			} else {
-				ids.shards[id] = i.of
-			}
-		}
-	})
-	ids.incomplete = len(reported) < len(rc.shards)
-	return ids
-}
-
 // mayHoldOtherShard reports whether r's replication ID is, or could be, that of another shard. This exposes a moved
 // replica to a Sentinel that has never seen r's master, and so has no ID of it to compare.
 //
 // Rule: CL-43.
 func (s *shard) mayHoldOtherShard(r *replica) bool {
-	foreignID := s.of.members.At(r.addr).ForeignReplID
+	foreignID := s.of.Members.At(r.addr).ForeignReplID
 	if r.copiedOtherNode() || (foreignID != "" && foreignID == r.info.ReplID) {
 		return true
 	}
 	if r.of.infoAt != never || r.record.SyncedID == r.info.ReplID {
 		return false // the master's ID is known, or r is recorded as having synchronized under this one
 	}
-	ids := &s.of.sweep.replIDs
-	m, seen := ids.shards[r.info.ReplID]
-	// If some shard has reported no ID, any ID could be that shard's.
-	return seen && (m != r.of || ids.incomplete)
+	return s.of.replIDs.MayBeForeign(r.info.ReplID, r.of)
 }
 
 // firstUnpolledNode names a reachable node that may know of a risk and has not reported since a master went down; "" if there
@@ -277,14 +225,14 @@ func (s *shard) mayHoldOtherShard(r *replica) bool {
 //
 // Rule: CL-41, CL-42.
 func (c *Core) firstUnpolledNode(rc *redisCluster, down []*master) string {
-	if len(down) == 0 || rc.view == nil {
+	if len(down) == 0 || rc.View == nil {
 		return ""
 	}
 	since := never
 	for _, m := range down {
 		since = max(since, m.sdownSince)
 		for _, r := range m.replicas {
-			if r.isUpAndConnected() && (rc.members.At(r.addr).ImportsAt <= m.sdownSince || !r.reportedOnThisConnection()) {
+			if r.isUpAndConnected() && (rc.Members.At(r.addr).ImportsAt <= m.sdownSince || !r.reportedOnThisConnection()) {
 				return r.name
 			}
 		}
@@ -293,23 +241,12 @@ func (c *Core) firstUnpolledNode(rc *redisCluster, down []*master) string {
 		at := m.addr
 		// The shard may have a new master that this Sentinel has not followed yet.
 		mayHaveSwitched := m.sdown || m.role == replication.Replica
-		if owner := rc.view.Node(m.shard.owner); owner != nil && mayHaveSwitched && m.findReplica(owner.Addr) != nil {
+		if owner := rc.View.Node(m.shard.Owner); owner != nil && mayHaveSwitched && m.findReplica(owner.Addr) != nil {
 			at = owner.Addr
 		}
-		if rc.members.At(at).OpenReportedAt <= since && (!m.sdown || c.successor(m) != nil) {
+		if rc.Members.At(at).OpenReportedAt <= since && (!m.sdown || c.successor(m) != nil) {
 			return c.replicaName(at)
 		}
 	}
 	return ""
-}
-
-// logHold logs, once per hold, that the automatic promotion for m waits because it could lose data.
-//
-// Rule: CL-85.
-func (c *Core) logHold(m *master, d cluster.Decision) {
-	held := d.Row == cluster.RowUnsafe
-	if held && !m.shard.holdLogged {
-		c.logLine(event.LevelWarning, "Shard '"+m.name+"': automatic promotion is on hold: "+d.Because)
-	}
-	m.shard.holdLogged = held
 }

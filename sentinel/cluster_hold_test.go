@@ -27,13 +27,13 @@ func TestOutageCostIsLinear(t *testing.T) {
 		s := newSwarm(t, shards)
 		s.run(3 * time.Second)
 		rc := s.c.clusters[0]
-		before, visited := rc.sweep, s.c.visits
+		before, visited := rc.sweepState, s.c.visits
 		s.silent = true
 		s.run(seconds * time.Second)
-		require.Equal(t, shards/2, rc.sweep.down)
+		require.Equal(t, shards/2, rc.mastersDown)
 		require.Contains(t, s.c.shardDecision(rc.shards[0]).Because, "still sees a majority")
-		require.Less(t, rc.sweep.computed-before.computed, 20*seconds, "outlooks at %d shards", shards)
-		require.Less(t, rc.sweep.fullReads-before.fullReads, 10*seconds, "whole CLUSTER NODES replies at %d shards", shards)
+		require.Less(t, rc.sweep.Computed-before.sweep.Computed, 20*seconds, "outlooks at %d shards", shards)
+		require.Less(t, rc.fullReads-before.fullReads, 10*seconds, "whole CLUSTER NODES replies at %d shards", shards)
 		visits[shards] = s.c.visits - visited
 	}
 	require.Less(t, visits[maxShards], 3*visits[200])
@@ -52,7 +52,7 @@ func TestMovedReplicaIsPromotedInItsNewShard(t *testing.T) {
 	// Its former shard has failed over too, so the owner identifies neither shard.
 	r.hears(text + nodeID(7) + " 10.0.0.7:6379@16379 master - 0 0 8 connected 10922-16383\n")
 	require.Len(t, r.c.clusters[0].shards, 3)
-	require.Equal(t, []string{nodeID(6), nodeID(7)}, []string{first.shard.owner, third.shard.owner})
+	require.Equal(t, []string{nodeID(6), nodeID(7)}, []string{first.shard.Owner, third.shard.Owner})
 	require.Equal(t, first, r.c.masterOfHello(&hello.Message{Master: "drx/0", MasterIP: "10.0.0.6", MasterPort: 6379}))
 }
 
@@ -105,7 +105,7 @@ func TestSelectionWaitsForNodeWithMoreData(t *testing.T) {
 		x.infoAt, x.link.lastOK, x.link.cmd.state, x.role = now, now, connUp, replication.Replica
 		x.info.Offset = int64(10 + k)
 	}
-	rc.members.Writable(m.replicas[0].addr).NodesReportedAt = now
+	rc.Members.Writable(m.replicas[0].addr).NodesReportedAt = now
 	m.sdown, m.sdownSince = true, now-time.Second
 	m.failover = failover{state: stateSelectSlave, stateSince: now - time.Second, electedAt: now - time.Second}
 	require.Equal(t, m.replicas[0], r.c.decision(m).replica())
@@ -123,7 +123,7 @@ func TestEpochIsRaisedOnlyAfterTakeoverIsKnown(t *testing.T) {
 	rc.bumps.Add(r.c.byName["drx/0"].replicas[0].addr)
 	next := r.c.byName["drx/5461"]
 	next.link.cmd.state = connUp
-	rc.members.Writable(next.addr).State.CurrentEpoch = 3
+	rc.Members.Writable(next.addr).State.CurrentEpoch = 3
 	require.NotPanics(t, func() { r.c.bumpNextEpoch(rc) })
 	waiting, _ := rc.bumps.Next()
 	require.Equal(t, next.addr, waiting, "it is still waiting for its turn")
@@ -150,7 +150,7 @@ func TestKnownMigrationDoesNotHideAnother(t *testing.T) {
 func TestShardsKeepTheirNamesAfterRestart(t *testing.T) {
 	r := clusterOf(t)
 	for _, m := range r.c.clusters[0].shards {
-		m.shard.owner, m.shard.slots = "", nil // the file has neither
+		m.shard.Owner, m.shard.Slots = "", nil // the file has neither
 	}
 	r.hears(strings.NewReplacer(
 		"master - 0 0 1 connected 0-5460", "master,fail - 0 0 1 connected",
@@ -158,6 +158,6 @@ func TestShardsKeepTheirNamesAfterRestart(t *testing.T) {
 		"slave "+nodeID(3)+" 0 0 3 connected", "master - 0 0 7 connected 0-5460",
 		"slave "+nodeID(1)+" 0 0 1 connected", "master - 0 0 8 connected 10922-16383",
 	).Replace(nodesText(2)))
-	require.Equal(t, nodeID(6), r.c.byName["drx/0"].shard.owner)
-	require.Equal(t, nodeID(4), r.c.byName["drx/10922"].shard.owner)
+	require.Equal(t, nodeID(6), r.c.byName["drx/0"].shard.Owner)
+	require.Equal(t, nodeID(4), r.c.byName["drx/10922"].shard.Owner)
 }

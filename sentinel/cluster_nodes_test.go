@@ -58,6 +58,29 @@ func TestFirstNodeOfACluster(t *testing.T) {
 	require.Equal(t, "*2\r\n$8\r\n10.0.0.1\r\n$4\r\n6379", r.line("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "drx/0"))
 }
 
+// An error reply to CLUSTER NODES is unusable even if it has no text. It neither creates a view nor refreshes one.
+//
+// Rule: CL-3.
+func TestEmptyErrorReplyToClusterNodesIsUnusable(t *testing.T) {
+	r := newRig(t, watchedNone())
+	require.Equal(t, "+OK", r.line("SENTINEL", "CLUSTER", "drx", "MONITOR", "10.0.0.1", "6379", "2"))
+	r.saved()
+	rc := r.c.clusters[0]
+	r.c.handleSeedReply(rc, resp.Err(""))
+	require.Contains(t, told(r.c.finishStep()), "# Cluster 'drx': cannot use the topology from 10.0.0.1:6379: ")
+	require.Nil(t, rc.View)
+	require.Equal(t, "10.0.0.1:6379: ", rc.seedError)
+
+	r = clusterOf(t)
+	rc = r.c.clusters[0]
+	acceptedAt := rc.ViewAt
+	r.c.now.Mono += time.Second
+	r.c.handleClusterNodes(rc, &rc.shards[1].instance, resp.Err(""))
+	require.Contains(t, strings.Join(told(r.c.finishStep()), "\n"), "cannot use the topology from 10.0.0.2:6379")
+	require.Equal(t, acceptedAt, rc.ViewAt)
+	require.Len(t, rc.View.Shards, 3)
+}
+
 // Labels may change places, and one that is given to several shards is that of the first.
 //
 // Rule: CL-5.
@@ -107,7 +130,7 @@ func TestNodesCalledByTheirNames(t *testing.T) {
 	}
 	for _, at := range []string{"10.0.0.4:6379", "Redis4:6379"} {
 		rc.template.options.ClusterShards = []conf.Pair{{Key: at, Value: "m1"}}
-		require.Equal(t, rc.name+"/m1", rc.naming().Name(rc.view, &rc.view.Shards[0]))
+		require.Equal(t, rc.name+"/m1", rc.naming().Name(rc.View, &rc.View.Shards[0]))
 		moves := r.c.placementMoves(rc)
 		require.Len(t, moves, 1, at)
 		require.Equal(t, "10.0.0.4:6379", moves[0].To)

@@ -33,7 +33,7 @@ type shardAttempt struct {
 // Rule: CL-30, CL-35, CL-40.
 func (c *Core) sendClusterFailover(m *master, r *replica) bool {
 	f := &m.failover
-	m.shard.of.sweep.decider = nil // an order needs the current state
+	m.shard.of.sweep.DiscardDecider() // an order needs the current state
 	var d cluster.Decision
 	cmd := []string{m.commandName("CLUSTER"), "FAILOVER"}
 	switch {
@@ -47,16 +47,8 @@ func (c *Core) sendClusterFailover(m *master, r *replica) bool {
 		}
 		d.Because = "manual switchover"
 		f.isShardSwitchover = true
-	// The operator has decided, so no hold applies. FORCE needs the votes of a majority of the masters.
 	case f.kind.IsManual():
-		d.Act = cluster.TakeOver
-		if c.outlook(m.shard.of).Majority() {
-			d.Act = cluster.Force
-		}
-		d.Because = "manual failover"
-		if held := c.shardDecision(m); held.Act == cluster.Wait {
-			d.Because += ", overriding: " + held.Because
-		}
+		d = cluster.DecideManually(c.outlook(m.shard.of).Majority(), c.shardDecision(m))
 	default:
 		if d = c.shardDecision(m); d.Act == cluster.Wait {
 			c.logCoded(event.LevelNotice, event.Event{Code: event.LogShardFailoverAborted, Master: m.name}, "Failover of '"+m.name+"' aborted: "+d.Because)
@@ -100,11 +92,9 @@ func (f *failover) awaitsShardSwitchover() bool {
 }
 
 // shardSwitchoverRefusal returns why the running master m cannot switch over to r now, or nil. Besides a slot migration, a
-// recent role change of r forbids it. Redis 7.0 counts the votes of a node's last election toward its next one within
-// four node timeouts, and masters do not vote for a node that they still list as a master. Writes would then be lost,
-// or stall for five seconds.
+// recent role change of r forbids it.
 //
-// Rule: CL-40. docs/spec/redis/cluster-facts.md, 3.1 and 3.2.
+// Rule: CL-40.
 func (c *Core) shardSwitchoverRefusal(m *master, r *replica) refusal.Reason {
 	if r == nil {
 		return nil
@@ -114,8 +104,8 @@ func (c *Core) shardSwitchoverRefusal(m *master, r *replica) refusal.Reason {
 		return refusal.Quoted("ERR " + why.String())
 	}
 	rc := m.shard.of
-	member, timeout := rc.members.At(r.addr), c.outlook(rc).Timeout()
-	left := max(member.ElectedAt+4*timeout, member.MasterAt+timeout/2) + time.Second - c.now.Mono
+	member := rc.Members.At(r.addr)
+	left := member.SwitchoverWait(c.outlook(rc).Timeout(), c.now.Mono)
 	if left <= 0 {
 		return nil
 	}
@@ -128,7 +118,7 @@ func (c *Core) shardSwitchoverRefusal(m *master, r *replica) refusal.Reason {
 // Rule: CL-40.
 func (c *Core) blockingMigration(m *master) (why *cluster.SwitchoverRefusal) {
 	m.shard.of.eachOpenSlot(func(at *instance, open cluster.Migration, owners []string) {
-		if why == nil && slices.Contains(owners, m.shard.owner) {
+		if why == nil && slices.Contains(owners, m.shard.Owner) {
 			why = &cluster.SwitchoverRefusal{Slot: open.Slot, Reporter: c.replicaName(at.addr)}
 		}
 	})
@@ -139,7 +129,7 @@ func (c *Core) blockingMigration(m *master) (why *cluster.SwitchoverRefusal) {
 // owner of the slots may have changed.
 func (c *Core) handleNodeRoleChange(i *instance, role replication.Role) {
 	// A master that is seen for the first time may have been elected long ago.
-	if member := i.of.shard.of.members.Writable(i.addr); role == replication.Master && (i.kind == kindReplica || member.MasterAt != never) {
+	if member := i.of.shard.of.Members.Writable(i.addr); role == replication.Master && (i.kind == kindReplica || member.MasterAt != never) {
 		member.ElectedAt = c.now.Mono
 	}
 	c.requestInfoNow(i)
@@ -160,11 +150,11 @@ func (c *Core) bumpUnprovenOwners(rc *redisCluster) {
 			continue
 		}
 		for _, r := range m.replicas {
-			if !m.hasUnprovenOwner(r) || c.now.Mono-rc.members.At(r.addr).BumpedAt < time.Second {
+			if !m.hasUnprovenOwner(r) || c.now.Mono-rc.Members.At(r.addr).BumpedAt < time.Second {
 				continue
 			}
-			rc.members.Writable(r.addr).BumpedAt = c.now.Mono
-			c.bumpUnprovenOwner(m, r, rc.nodeAt(r.addr).Epoch)
+			rc.Members.Writable(r.addr).BumpedAt = c.now.Mono
+			c.bumpUnprovenOwner(m, r, rc.NodeAt(r.addr).Epoch)
 			// r already accepts writes, which another candidate would discard, so the attempt waits longer for it.
 			if f := &m.failover; m.hasSentTakeover(r) && f.promoted == r && c.now.Mono-m.shard.takeoverSentAt < cluster.EpochSpreadTimeout {
 				f.restartPromotionWait(c.now.Mono)
@@ -182,16 +172,9 @@ func (m *master) hasUnprovenOwner(r *replica) bool {
 	if !m.sdown || r.role != replication.Master || !r.isUpAndConnected() {
 		return false
 	}
-	rc := m.shard.of
-	n := rc.nodeAt(r.addr)
-	if n == nil || !n.Owns() {
-		return false
-	}
-	if rc.view.Owns(n.ID) && m.isSupersededBy(n) {
-		return false // its claim is proven
-	}
 	// A node that was not m's replica when m failed is a former master with old data, and must not win the slots.
-	return m.hasSentTakeover(r) || r.followedAtSDown
+	mayTakeOver := m.hasSentTakeover(r) || r.followedAtSDown
+	return mayTakeOver && m.shard.HasUnprovenClaim(r.addr, m.addr)
 }
 
 // hasSentTakeover reports whether this Sentinel has sent r a TAKEOVER during the current outage of m.
@@ -205,21 +188,21 @@ func (m *master) hasSentTakeover(r *replica) bool {
 // to reach some of them.
 func (c *Core) bumpUnprovenOwner(m *master, r *replica, epoch uint64) {
 	rc, at := m.shard.of, &r.instance
-	if rc.members.At(r.addr).State.CurrentEpoch <= epoch {
+	if rc.Members.At(r.addr).State.CurrentEpoch <= epoch {
 		rc.eachNode(func(i *instance) {
-			n := rc.nodeAt(i.addr)
+			n := rc.NodeAt(i.addr)
 			if n == nil || !i.isUpAndConnected() || i == &r.instance {
 				return
 			}
-			if i.role != replication.Replica && !rc.view.Owns(n.ID) {
+			if i.role != replication.Replica && !rc.View.Owns(n.ID) {
 				return // a higher epoch could give it the slots of another node
 			}
-			last, other := rc.members.At(i.addr).BumpedAt, rc.members.At(at.addr).BumpedAt
+			last, other := rc.Members.At(i.addr).BumpedAt, rc.Members.At(at.addr).BumpedAt
 			if last < other || last == other && i.role == replication.Replica {
 				at = i
 			}
 		})
-		rc.members.Writable(at.addr).BumpedAt = c.now.Mono
+		rc.Members.Writable(at.addr).BumpedAt = c.now.Mono
 	}
 	c.requestInfoNow(&r.instance) // to learn which epoch it knows afterwards
 	c.logLine(event.LevelWarning, "Shard '"+m.name+"': CLUSTER BUMPEPOCH to "+c.replicaName(at.addr)+": "+r.name+" took over with an outdated epoch")
@@ -254,7 +237,7 @@ func (c *Core) bumpNextEpoch(rc *redisCluster) {
 		bumps.Plan(rc.otherNodesToBump(c), c.now.Mono)
 		// The first node must know the epochs of the takeovers, or it would only draw level with them.
 		for _, a := range bumps.Promoted() {
-			if n := rc.nodeAt(a); n != nil {
+			if n := rc.NodeAt(a); n != nil {
 				bumps.Require(n.Epoch)
 			}
 		}
@@ -269,7 +252,7 @@ func (c *Core) bumpNextEpoch(rc *redisCluster) {
 		bumps.Skip()
 		return
 	}
-	if !bumps.TryRaise(rc.members.At(i.addr).State.CurrentEpoch, c.now.Mono) {
+	if !bumps.TryRaise(rc.Members.At(i.addr).State.CurrentEpoch, c.now.Mono) {
 		c.requestInfoNow(i)
 		return
 	}
@@ -281,7 +264,7 @@ func (rc *redisCluster) otherNodesToBump(c *Core) (todo []replication.Addr) {
 	for _, m := range rc.shards {
 		a := m.announcedAddr()
 		// A master that was reset is still listed as an owner elsewhere. A new epoch would take the slots from the real one.
-		if rc.ownsAt(a) && c.nodeLiveness(m.announcedInstance()) == cluster.Up && !slices.ContainsFunc(rc.bumps.Promoted(), a.Same) {
+		if rc.OwnsAt(a) && c.nodeLiveness(m.announcedInstance()) == cluster.Up && !slices.ContainsFunc(rc.bumps.Promoted(), a.Same) {
 			todo = append(todo, a)
 		}
 	}

@@ -3,7 +3,6 @@ package sentinel
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"gosentinel/internal/rules/cluster"
 	"gosentinel/replication"
@@ -16,7 +15,7 @@ func (c *Core) nodeLiveness(i *instance) cluster.Sight {
 	switch {
 	case !i.sdown:
 		return cluster.Up
-	case i.kind == kindMaster && i.of.hasOtherNode():
+	case i.kind == kindMaster && i.of.shard.HasOtherNode(i.of.addr):
 		return cluster.Dead // another process has its address
 	case i.kind == kindMaster && c.isDownButVoting(i.of):
 		return cluster.Up
@@ -56,20 +55,11 @@ func (c *Core) unreachableOwner(m *master) *replica {
 		return nil
 	}
 	for _, r := range m.replicas {
-		node := m.shard.of.nodeAt(r.addr)
-		if c.mayBeIsolated(&r.instance) && node != nil && node.ID == m.shard.owner {
+		if c.mayBeIsolated(&r.instance) && m.shard.IsOwnerAt(r.addr) {
 			return r
 		}
 	}
 	return nil
-}
-
-// stateReplies summarizes the latest CLUSTER INFO replies of the nodes that are up.
-type stateReplies struct {
-	newest   time.Duration
-	oldest   time.Duration // among the nodes that are expected to reply
-	newestOK time.Duration // the newest with cluster_state:ok
-	witness  string        // the node that sent that one
 }
 
 // outlook collects the facts from which package cluster decides whether a failed shard may be failed over. They cover
@@ -82,36 +72,28 @@ func (c *Core) outlook(rc *redisCluster) *cluster.Outlook {
 		Level: cluster.LevelNamed(options.ClusterFailover), Always: options.ClusterTakeover == "always",
 		Now: c.now.Mono, ReturnedAt: rc.returnedAt, Shards: make([]cluster.Lookout, 0, len(rc.shards)),
 	}
-	replies := stateReplies{newest: never, oldest: farAway, newestOK: never}
+	replies := cluster.NewStateReplies()
 	rc.eachNode(func(i *instance) {
-		member := rc.members.At(i.addr)
+		member := rc.Members.At(i.addr)
 		o.NodeTimeout = max(o.NodeTimeout, member.Timeout)
 		switch c.nodeLiveness(i) {
 		case cluster.Silent:
 			o.Partial = o.Partial || member.MayServePartially
 		case cluster.Up:
-			replies.newest = max(replies.newest, member.StateAt)
-			if i.isUpAndConnected() && !i.link.lacksPong {
-				replies.oldest = min(replies.oldest, member.StateAt)
-			}
-			if member.State.OK && member.StateAt > replies.newestOK {
-				replies.newestOK, replies.witness = member.StateAt, c.replicaName(i.addr)
-			}
+			replies.Add(i.addr, &member, i.isUpAndConnected() && !i.link.lacksPong)
 		}
 	})
 	// A shard that the cluster has switched is not down, even if this Sentinel still needs votes to follow it.
 	down := slices.DeleteFunc(slices.Clone(rc.shards), func(m *master) bool { return !m.sdown || c.successor(m) != nil })
 	risks := c.promotionRisks(rc, down)
 	o.Unpolled = c.firstUnpolledNode(rc, down)
+	witness := c.replicaName(replies.Witness)
 	for _, m := range rc.shards {
 		s := c.shardOutlook(m)
 		s.Unsafe = risks[m]
-		// One reply of cluster_state:ok outweighs all others, so the decision waits for every node. It waits for at
-		// most a second, because a node may never reply.
-		isWaitOver := replies.oldest > m.sdownSince || c.now.Mono >= m.sdownSince+time.Second
-		s.Answered = replies.newest > m.sdownSince && isWaitOver
-		if replies.newestOK > m.sdownSince {
-			s.Witness = replies.witness
+		s.Answered = replies.AreComplete(m.sdownSince, c.now.Mono)
+		if replies.HasWitness(m.sdownSince) {
+			s.Witness = witness
 		}
 		o.Shards = append(o.Shards, s)
 	}
@@ -131,17 +113,17 @@ func (c *Core) shardOutlook(m *master) cluster.Lookout {
 	isBackingOff := m.election.pauseAfterFailure && m.election.pauseUntil > c.now.Mono
 	s := cluster.Lookout{
 		Name: m.name, Master: c.nodeLiveness(at), SilentAt: m.sdownSince - m.shortestSilence(),
-		HeardAt: min(m.link.lastReply, rc.members.ReplacedAt(m.addr)), // replies of another node at its address do not count
-		Lost:    lost, Stranded: m.shard.stranded,
+		HeardAt: min(m.link.lastReply, rc.Members.ReplacedAt(m.addr)), // replies of another node at its address do not count
+		Lost:    lost, Stranded: m.shard.hold.IsStranded,
 		Promising: lost && c.hasEligibleReplica(m) && !isBackingOff, Doubtful: c.mayBeUnreachable(at),
 	}
 	if at.sdown {
-		s.Unfit, s.Replaced = c.respondsUnfit(m), m.isReplaced()
+		s.Unfit, s.Replaced = c.respondsUnfit(m), m.shard.IsReplaced(m.addr)
 		s.CannotWrite = c.respondsWithDiskError(m)
 		s.NoReplica = !slices.ContainsFunc(m.replicas, func(r *replica) bool { return !r.sdown && r.role == replication.Replica })
 		s.NoneCurrent = !slices.ContainsFunc(m.replicas, (*replica).isCurrent)
 	}
-	if n := rc.nodeAt(m.addr); n != nil && s.Master == cluster.Silent {
+	if n := rc.NodeAt(m.addr); n != nil && s.Master == cluster.Silent {
 		s.Reached = n.IsUp()
 	}
 	if owner := c.unreachableOwner(m); owner != nil && s.Master != cluster.Up {

@@ -19,7 +19,7 @@ func respondingCluster(t *testing.T) (*Core, *redisCluster, *master) {
 	rc := c.clusters[0]
 	rc.eachNode(func(i *instance) {
 		markResponding(c, i)
-		node := rc.members.Writable(i.addr)
+		node := rc.Members.Writable(i.addr)
 		node.State.OK = true
 		node.StateAt = c.now.Mono
 	})
@@ -61,7 +61,7 @@ func TestTakeoverAwaitsTheStateOfEveryReachableNode(t *testing.T) {
 		m.sdownSince = c.now.Mono - time.Millisecond
 		require.True(t, c.outlook(rc).Shards[0].Answered)
 
-		late := rc.members.Writable(c.byName["drx/5461"].addr)
+		late := rc.Members.Writable(c.byName["drx/5461"].addr)
 		late.State.OK = wasOK
 		late.StateAt = m.sdownSince - time.Second
 		require.False(t, c.outlook(rc).Shards[0].Answered, "last state was ok: %v", wasOK)
@@ -105,7 +105,7 @@ func TestEpochOfMasterWithoutSlotsIsNotRaised(t *testing.T) {
 		c.now.Mono += time.Second
 		c.bumpUnprovenOwner(m, m.replicas[0], 1)
 	}
-	require.Equal(t, never, rc.members.At(reset.addr).BumpedAt)
+	require.Equal(t, never, rc.Members.At(reset.addr).BumpedAt)
 }
 
 // Rule: CL-36.
@@ -113,15 +113,15 @@ func TestReconnectedNodeMustReportItsMasterAgain(t *testing.T) {
 	c, rc, m := respondingCluster(t)
 	m.sdown = true
 	m.sdownSince = c.now.Mono - time.Second
-	rc.viewRequestedAt = c.now.Mono
+	rc.ViewRequestedAt = c.now.Mono
 	r := m.replicas[0]
-	rc.members.Writable(r.addr).NodesReportedAt = c.now.Mono - 2*time.Millisecond
+	rc.Members.Writable(r.addr).NodesReportedAt = c.now.Mono - 2*time.Millisecond
 	require.True(t, c.hasFreshInfo(m, r))
 
 	r.link.cmd.dialedAt = c.now.Mono - time.Millisecond
 	require.False(t, c.hasFreshInfo(m, r))
 	c.pollClusterNode(&r.instance)
-	require.Equal(t, c.now.Mono, rc.members.At(r.addr).NodesRequestedAt)
+	require.Equal(t, c.now.Mono, rc.Members.At(r.addr).NodesRequestedAt)
 }
 
 // Rule: CL-52.
@@ -129,7 +129,7 @@ func TestBriefChangeRestartsTheWaitForFailback(t *testing.T) {
 	for name, change := range map[string]func(*Core, *master){
 		"epoch": func(_ *Core, m *master) {
 			rc := m.shard.of
-			rc.eachNode(func(i *instance) { rc.members.Writable(i.addr).State.CurrentEpoch++ })
+			rc.eachNode(func(i *instance) { rc.Members.Writable(i.addr).State.CurrentEpoch++ })
 		},
 		"switch": func(c *Core, m *master) { m.switched.at = c.now.Mono },
 		"role": func(c *Core, m *master) {
@@ -147,10 +147,10 @@ func TestBriefChangeRestartsTheWaitForFailback(t *testing.T) {
 			c.runUpkeep(rc)
 			c.now.Mono += time.Second
 			c.runUpkeep(rc)
-			require.Equal(t, c.now.Mono-time.Second, rc.upkeep.stableSince)
+			require.Equal(t, c.now.Mono-time.Second, rc.stability.Since)
 			change(c, m)
 			c.runUpkeep(rc)
-			require.Equal(t, c.now.Mono, rc.upkeep.stableSince)
+			require.Equal(t, c.now.Mono, rc.stability.Since)
 		})
 	}
 }
@@ -166,7 +166,7 @@ func TestRemovingANodeReschedulesTheOtherReplicas(t *testing.T) {
 	c.newReplica(m, gone)
 	kept := &m.replicas[0].instance
 	require.False(t, slices.Contains(c.work, node(kept)))
-	c.reconcileShardNodes(m, &m.shard.of.view.Shards[0])
+	c.reconcileShardNodes(m, &m.shard.of.View.Shards[0])
 	require.Len(t, m.replicas, 1)
 	require.True(t, slices.Contains(c.work, node(kept)))
 }
@@ -175,8 +175,8 @@ func TestRemovingANodeReschedulesTheOtherReplicas(t *testing.T) {
 func TestFollowingAnOlderOwnerDoesNotHideTheCurrentOne(t *testing.T) {
 	c, rc, older := respondingCluster(t)
 	m := c.byName["drx/5461"]
-	c.recordShardSwitch(m, older.addr)
-	require.Less(t, m.shard.epochAtSwitch, rc.view.ShardOf(m.shard.owner).Epoch)
+	m.shard.RecordSwitch(m.addr, older.addr, c.now.Mono)
+	require.Less(t, m.shard.EpochAtSwitch, rc.View.ShardOf(m.shard.Owner).Epoch)
 }
 
 // The cluster replaces a crashed master, and the new one is isolated before this Sentinel polls it.

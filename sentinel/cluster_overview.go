@@ -40,11 +40,11 @@ func (c *Core) clusterOverview(rc *redisCluster) status.ClusterOverview {
 			overview.NodesUp++
 		}
 	})
-	if rc.view != nil {
-		overview.Covered, overview.Open = rc.view.Covered, len(rc.openSlots())
+	if rc.View != nil {
+		overview.Covered, overview.Open = rc.View.Covered, len(rc.openSlots())
 	}
 	overview.State = cluster.Census{
-		View: rc.view, Masters: len(rc.shards), Up: overview.Up, Refusing: len(rc.refusingMasters()), HasUnfitMaster: slices.ContainsFunc(rc.shards, c.isDownButVoting),
+		View: rc.View, Masters: len(rc.shards), Up: overview.Up, Refusing: len(rc.refusingMasters()), HasUnfitMaster: slices.ContainsFunc(rc.shards, c.isDownButVoting),
 		HasFailover: slices.ContainsFunc(rc.shards, func(m *master) bool { return m.failover.state != stateNone }),
 	}.State()
 	return overview

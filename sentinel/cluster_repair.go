@@ -19,35 +19,22 @@ import (
 // This file has the upkeep that an operator enables or requests: moving masters back to their preferred nodes,
 // repairing outdated addresses, and removing dead nodes.
 
-// stableBeforeMove is how long the cluster must be stable before a master is moved (CL-52).
-const stableBeforeMove = time.Minute
-
-// upkeepState is the state that paces the restoration of roles.
-type upkeepState struct {
-	stableSince time.Duration // since when the cluster has been stable; never if it is not
-	epoch       uint64        // the cluster's current epoch during that time
-	moves       cluster.MovePacer
-}
-
 // runUpkeep tracks how long the cluster has been stable, repairs addresses, and restores roles after a stable minute.
 //
 // Rule: CL-50 to CL-55, CL-62, CL-63.
 func (c *Core) runUpkeep(rc *redisCluster) {
-	upkeep, options := &rc.upkeep, &rc.template.options
-	switched := func(m *master) bool { return m.switched.at > upkeep.stableSince }
-	switch epoch, calm := c.isClusterStable(rc); {
-	case !calm:
-		upkeep.stableSince = never
-	// A switch between two polls shows only as a new epoch of the nodes, or in another Sentinel's hello.
-	case upkeep.stableSince == never || epoch != upkeep.epoch || slices.ContainsFunc(rc.shards, switched):
-		upkeep.stableSince, upkeep.epoch = c.now.Mono, epoch
+	options := &rc.template.options
+	switched := func(m *master) bool { return m.switched.at > rc.stability.Since }
+	if epoch, calm := c.isClusterStable(rc); calm {
+		rc.stability.Confirm(epoch, slices.ContainsFunc(rc.shards, switched), c.now.Mono)
+	} else {
+		rc.stability.Interrupt()
 	}
 	// Every Sentinel tracks the faults, for its findings, but only one sends commands.
 	act := c.isUpkeepLeader(rc)
 	c.repairAddresses(rc, act)
 	restoresRoles := options.ClusterRoles == "restore" && options.ClusterFailover != "watch"
-	isSettled := upkeep.stableSince != never && c.now.Mono-upkeep.stableSince >= stableBeforeMove
-	if act && restoresRoles && isSettled {
+	if act && restoresRoles && rc.stability.AllowsMove(c.now.Mono) {
 		c.restoreRole(rc)
 	}
 }
@@ -72,12 +59,12 @@ func (c *Core) isUpkeepLeader(rc *redisCluster) bool {
 //
 // Rule: CL-52.
 func (c *Core) isClusterStable(rc *redisCluster) (epoch uint64, calm bool) {
-	if rc.view == nil || len(rc.openSlots()) > 0 || rc.view.Covered < cluster.Slots {
+	if rc.View == nil || len(rc.openSlots()) > 0 || rc.View.Covered < cluster.Slots {
 		return 0, false
 	}
 	calm = true
 	rc.eachNode(func(i *instance) {
-		member := rc.members.At(i.addr)
+		member := rc.Members.At(i.addr)
 		if epoch == 0 {
 			epoch = member.State.CurrentEpoch
 		}
@@ -92,7 +79,7 @@ func (c *Core) isClusterStable(rc *redisCluster) (epoch uint64, calm bool) {
 //
 // Rule: CL-50, CL-53, CL-54.
 func (c *Core) restoreRole(rc *redisCluster) {
-	pacer, now := &rc.upkeep.moves, c.now.Mono
+	pacer, now := &rc.moves, c.now.Mono
 	if !pacer.IsDue(now) {
 		return
 	}
@@ -124,19 +111,19 @@ func (c *Core) restoreRole(rc *redisCluster) {
 //
 // Rule: CL-62, CL-63.
 func (c *Core) repairAddresses(rc *redisCluster, act bool) {
-	if rc.view == nil {
+	if rc.View == nil {
 		return
 	}
 	var first *instance // the first healthy node, which receives CLUSTER MEET and spreads the address
 	rc.eachNode(func(i *instance) {
-		n := rc.nodeAt(i.addr)
+		n := rc.NodeAt(i.addr)
 		if first == nil && i.isUpAndConnected() && n != nil && !n.Doubted {
 			first = i
 		}
 	})
 	rc.eachNode(func(i *instance) {
 		at, command := rc.repairCommand(i, first)
-		member := rc.members.Writable(i.addr)
+		member := rc.Members.Writable(i.addr)
 		member.RecordMisaddressed(command != nil, c.now.Mono)
 		mayRepair := command != nil && act && rc.template.options.ClusterRepair
 		if !mayRepair || !member.TryRepair(c.now.Mono, i.link.cmd.dialedAt) {
@@ -151,12 +138,12 @@ func (c *Core) repairAddresses(rc *redisCluster, act bool) {
 // repairCommand returns the command that repairs an outdated address concerning i, and the node that must receive it.
 // It returns nil for both if there is nothing to repair. first is a healthy node, or nil.
 func (rc *redisCluster) repairCommand(i, first *instance) (to *instance, command []string) {
-	n := rc.nodeAt(i.addr)
+	n := rc.NodeAt(i.addr)
 	if n == nil || !i.isUpAndConnected() {
 		return nil, nil
 	}
 	in := &i.info
-	switch of := rc.view.Node(n.Of); {
+	switch of := rc.View.Node(n.Of); {
 	// It replies here but other nodes suspect it, so they probably have its former address.
 	case n.Doubted && first != nil && first != i:
 		return first, n.MeetCommand(i.addr)
@@ -195,7 +182,7 @@ func (c *Core) forgetNode(id ReqID, rc *redisCluster, node string, force bool) {
 	}
 	f := &forgetOperation{of: rc, id: id, node: node, sentAt: c.now.Mono, awaits: map[*instance]bool{}}
 	rc.eachNode(func(i *instance) {
-		if n := rc.nodeAt(i.addr); i.isUpAndConnected() && n != nil && n.ID != node {
+		if n := rc.NodeAt(i.addr); i.isUpAndConnected() && n != nil && n.ID != node {
 			f.awaits[i] = true
 			c.sendNow(&i.link.cmd, pending{kind: sendClusterForget, inst: i}, []string{i.link.commandName("CLUSTER"), "FORGET", node})
 		}
@@ -212,22 +199,22 @@ func (c *Core) forgetNode(id ReqID, rc *redisCluster, node string, force bool) {
 //
 // Rule: CL-60.
 func (c *Core) checkForgetNode(rc *redisCluster, node string, force bool) error {
-	if rc.view == nil || rc.view.Node(node) == nil {
+	if rc.View == nil || rc.View.Node(node) == nil {
 		return errors.New("ERR Unknown node " + cmdargs.Echo(node))
 	}
-	n := rc.view.Node(node)
+	n := rc.View.Node(node)
 	request := cluster.ForgetRequest{Node: n, Force: force, IsBusy: rc.pendingForget != nil, IsDown: map[string]bool{}}
 	if at := rc.instanceAt(n.Addr); at != nil {
 		// Another node may have its address by now.
-		request.Responds = rc.nodeAt(n.Addr) == n && at.isUpAndConnected()
+		request.Responds = rc.NodeAt(n.Addr) == n && at.isUpAndConnected()
 	}
-	for _, other := range rc.view.Nodes {
+	for _, other := range rc.View.Nodes {
 		if at := rc.instanceAt(other.Addr); at != nil {
 			request.IsDown[other.ID] = at.sdown
 		}
 	}
 	rc.eachOpenSlot(func(_ *instance, open cluster.Migration, _ []string) { request.Open = append(request.Open, open) })
-	return rc.view.CheckForget(&request)
+	return rc.View.CheckForget(&request)
 }
 
 // handleForgetReply handles one node's reply to CLUSTER FORGET.
@@ -262,8 +249,8 @@ func (f *forgetOperation) act(c *Core) {
 		c.replyError(f.id, err.Error())
 		return
 	}
-	f.of.reports.Forget(f.node)
-	f.of.view = f.of.reports.View()
+	f.of.Reports.Forget(f.node)
+	f.of.View = f.of.Reports.View()
 	c.reconcileShards(f.of)
 	c.logLine(event.LevelNotice, "Cluster '"+f.of.name+"': node "+f.node+" removed with CLUSTER FORGET")
 	c.reply(f.id, resp.OK)

@@ -16,22 +16,20 @@ import (
 func (c *Core) reconcileShards(rc *redisCluster) {
 	found := map[*master]bool{}
 	for k, m := range rc.matchShards() {
-		s := &rc.view.Shards[k]
+		s := &rc.View.Shards[k]
 		if m == nil {
 			m = c.addShard(rc, s)
 		}
 		if m != nil {
 			found[m] = true
-			m.shard.missingSince = never
 			c.reconcileShardNodes(m, s)
 		}
 	}
 	for _, m := range slices.Clone(rc.shards) {
-		switch s := m.shard; {
-		case found[m]:
-		case s.missingSince == never:
-			s.missingSince = c.now.Mono
-		case c.now.Mono-s.missingSince >= shardRemovalDelay && m.failover.state == stateNone:
+		if found[m] {
+			continue
+		}
+		if isGone := m.shard.RecordMissing(c.now.Mono); isGone && m.failover.state == stateNone {
 			c.removeShard(m)
 		}
 	}
@@ -44,14 +42,14 @@ func (rc *redisCluster) matchShards() []*master {
 	monitored := make([]cluster.Monitored, len(rc.shards))
 	for k, m := range rc.shards {
 		monitored[k] = cluster.Monitored{
-			Name: m.name, Addr: m.addr, HasOwnerAtAddr: rc.ownsAt(m.addr), Owner: m.shard.owner, Nodes: m.shard.nodes, Slots: m.shard.slots,
+			Name: m.name, Addr: m.addr, HasOwnerAtAddr: rc.OwnsAt(m.addr), Owner: m.shard.Owner, Nodes: m.shard.Nodes, Slots: m.shard.Slots,
 		}
 		for _, r := range m.replicas {
 			monitored[k].Replicas = append(monitored[k].Replicas, r.addr)
 		}
 	}
-	matched := make([]*master, len(rc.view.Shards))
-	for k, index := range rc.view.Match(monitored, rc.naming()) {
+	matched := make([]*master, len(rc.View.Shards))
+	for k, index := range rc.View.Match(monitored, rc.naming()) {
 		if index != cluster.NoMatch {
 			matched[k] = rc.shards[index]
 		}
@@ -63,31 +61,19 @@ func (rc *redisCluster) naming() cluster.Naming {
 	return cluster.Naming{Cluster: rc.name, Labels: rc.template.options.ClusterShards}
 }
 
-// ownsAt reports whether the node that now has an address owns slots in the merged view of the cluster. It is false
-// before there is a view, and for a node that the view lacks.
-//
-// It tells a real owner from a server that this Sentinel merely monitors as a master. That server may have been reset,
-// and so have a new ID, while other nodes still list the former owner at its address; nodeAt therefore goes by the ID
-// that the server itself reports. It may also still claim slots that a node with a higher epoch has taken, which the
-// view does not count. Such a server must neither identify a shard nor get a higher epoch, which could win it the slots.
-func (rc *redisCluster) ownsAt(a replication.Addr) bool {
-	n := rc.nodeAt(a)
-	return n != nil && rc.view.Owns(n.ID)
-}
-
 // addShard starts to monitor a shard. It returns nil at the limit of shards, or if it has no address or free name.
 func (c *Core) addShard(rc *redisCluster, s *cluster.Shard) *master {
-	at := rc.view.Node(s.Owner).Addr
+	at := rc.View.Node(s.Owner).Addr
 	if len(rc.shards) >= maxShards || at.Port == 0 {
 		return nil
 	}
 	// While another shard has its label, it is named after its owner's ID.
-	names := []string{rc.naming().Name(rc.view, s), rc.name + "/" + s.Owner[:8], rc.name + "/" + s.Owner}
+	names := []string{rc.naming().Name(rc.View, s), rc.name + "/" + s.Owner[:8], rc.name + "/" + s.Owner}
 	free := slices.IndexFunc(names, func(name string) bool { return c.byName[name] == nil })
 	if free < 0 {
 		return nil
 	}
-	m := c.addMaster(names[free], at, rc.shardOptions(), &shard{of: rc, missingSince: never, importedAt: never})
+	m := c.addMaster(names[free], at, rc.shardOptions(), rc.newShard(nil))
 	c.resumeMaintenance(m)
 	c.markMasterChanged(m)
 	c.publishView(m)
@@ -100,22 +86,21 @@ func (c *Core) addShard(rc *redisCluster, s *cluster.Shard) *master {
 //
 // Rule: CL-4.
 func (c *Core) reconcileShardNodes(m *master, s *cluster.Shard) {
-	m.shard.owner, m.shard.nodes = s.Owner, append([]string{s.Owner}, s.Replicas...)
-	m.shard.slots = slices.Clone(s.Slots)
+	m.shard.RecordShard(s)
 	rc := m.shard.of
 	if m.failover.state != stateNone {
-		rc.changedAt = c.now.Mono // causes another poll, so that they are updated afterwards
+		rc.ChangedAt = c.now.Mono // causes another poll, so that they are updated afterwards
 		return
 	}
 	// The node IDs are not saved while the master is down, because a failover would have to wait for that write.
-	if nodes := slices.Sorted(slices.Values(m.shard.nodes)); !m.sdown && !slices.Equal(m.shard.savedNodes, nodes) {
+	if nodes := slices.Sorted(slices.Values(m.shard.Nodes)); !m.sdown && !slices.Equal(m.shard.savedNodes, nodes) {
 		m.shard.savedNodes = nodes
 		c.markMasterChanged(m)
 	}
-	for _, id := range m.shard.nodes {
-		n := rc.view.Node(id)
+	for _, id := range m.shard.Nodes {
+		n := rc.View.Node(id)
 		at := n.Addr
-		hasAddress := rc.view.At(at) == n // false if it has none, or another node has taken it
+		hasAddress := rc.View.At(at) == n // false if it has none, or another node has taken it
 		if !hasAddress || at.Same(m.addr) || m.findReplica(at) != nil || len(m.replicas) >= maxReplicas {
 			continue
 		}
@@ -124,7 +109,7 @@ func (c *Core) reconcileShardNodes(m *master, s *cluster.Shard) {
 		c.event(event.Slave, &r.instance, "")
 	}
 	for _, r := range slices.Clone(m.replicas) {
-		if n := rc.view.At(r.addr.WithAlias("")); n == nil || m.shard.belongsToOtherShard(n) {
+		if n := rc.View.At(r.addr.WithAlias("")); n == nil || m.shard.BelongsToOtherShard(n) {
 			c.removeReplica(m, r)
 			for _, o := range m.replicas {
 				c.touch(&o.instance) // another replica may have to carry the hellos now
@@ -133,24 +118,18 @@ func (c *Core) reconcileShardNodes(m *master, s *cluster.Shard) {
 	}
 }
 
-// belongsToOtherShard reports whether n belongs to a different shard. A node that belongs to none does not count.
-func (s *shard) belongsToOtherShard(n *cluster.Node) bool {
-	other := s.of.view.ShardOf(n.ID)
-	return other != nil && other.Owner != s.owner
-}
-
 // renameShards renames the shards whose label has changed. It waits until the cluster has been stable for a while,
 // because a shard's lowest slot can change many times during a resharding.
 //
 // Rule: CL-5.
 func (c *Core) renameShards(rc *redisCluster) {
-	if rc.view == nil || c.now.Mono-max(rc.changedAt, rc.openChangedAt) < settlePeriod || len(rc.openSlots()) > 0 {
+	if !rc.IsSettled(c.now.Mono) || len(rc.openSlots()) > 0 {
 		return
 	}
 	masters := rc.matchShards()
 	var wanted []cluster.Rename
 	for k, m := range masters {
-		name := rc.naming().Name(rc.view, &rc.view.Shards[k])
+		name := rc.naming().Name(rc.View, &rc.View.Shards[k])
 		if m != nil && m.name != name && m.failover.state == stateNone {
 			wanted = append(wanted, cluster.Rename{Shard: k, From: m.name, To: name, IsTaken: c.byName[name] != nil})
 		}
@@ -170,7 +149,7 @@ func (c *Core) renameShards(rc *redisCluster) {
 //
 // Rule: CL-8.
 func (c *Core) chooseHelloSubscriptions(rc *redisCluster) {
-	nodes := make([]cluster.HelloSource, 0, len(rc.members))
+	nodes := make([]cluster.HelloSource, 0, len(rc.Members))
 	rc.eachNode(func(i *instance) {
 		nodes = append(nodes, cluster.HelloSource{IP: i.addr.IP, IsDown: i.sdown, IsSubscribed: i.link.hasPubSub && i.connected()})
 	})
@@ -207,11 +186,8 @@ func (c *Core) onlyFollows(m *master) bool {
 //
 // Rule: CL-20.
 func (m *master) ownsShard(r *replica) bool {
-	n, member := m.shard.of.nodeAt(r.addr), m.shard.of.members.At(r.addr)
-	// Reports from before the last switch could describe r as the owner that it was then.
-	isFresh := min(member.NodesReportedAt, r.infoAt, m.shard.of.viewAt) > m.switched.at
-	isOwnerInView := n != nil && n.ID == m.shard.owner && n.Owns()
-	return isFresh && member.OwnsSlots && isOwnerInView && m.isSupersededBy(n) && !m.mayHaveReplaced(r)
+	isInfoFresh := r.infoAt > m.switched.at // an earlier INFO could describe r as the owner that it was then
+	return isInfoFresh && m.shard.HasMovedTo(r.addr, m.addr, m.switched.at) && !m.mayHaveReplaced(r)
 }
 
 // mayHaveReplaced reports whether m may have replaced r, although the view lists m as a replica. A former owner that
@@ -221,53 +197,11 @@ func (m *master) ownsShard(r *replica) bool {
 // Rule: CL-20.
 func (m *master) mayHaveReplaced(r *replica) bool {
 	// A recorded epoch, or having seen r as a replica, also rules out an old table.
-	if m.shard.epochAtSwitch > 0 || r.hasBeenReplica || m.sdown || m.role == replication.Replica {
+	if m.shard.EpochAtSwitch > 0 || r.hasBeenReplica || m.sdown || m.role == replication.Replica {
 		return false
 	}
-	old := m.shard.of.nodeAt(m.addr)
+	old := m.shard.of.NodeAt(m.addr)
 	return old != nil && !old.Master
-}
-
-// isSupersededBy reports whether n's epoch is above the one recorded at the last switch, and above m's if m is still listed
-// as a master. That excludes a restarted former owner that has not learned of the switch, and a node elected with old
-// votes, whose claim the other nodes reject.
-//
-// Rule: CL-20, CL-35.
-func (m *master) isSupersededBy(n *cluster.Node) bool {
-	old := m.shard.of.nodeAt(m.addr)
-	return n.Epoch > m.shard.epochAtSwitch && (old == nil || old.ID == n.ID || !old.Master || n.Epoch > old.Epoch)
-}
-
-// recordShardSwitch prepares the switch of shard m to the address next. It records the epoch that a later owner must exceed,
-// and until when the old node was the master.
-func (c *Core) recordShardSwitch(m *master, next replication.Addr) {
-	if m.shard == nil || m.shard.of.view == nil {
-		return
-	}
-	rc := m.shard.of
-	rc.members.Writable(m.addr).MasterAt = c.now.Mono
-	s := rc.view.ShardOf(m.shard.owner)
-	if s == nil {
-		return
-	}
-	epoch := s.Epoch
-	// Peers may have followed a node that has lost the slots since. Its lower epoch lets the real owner be followed later.
-	if n := rc.nodeAt(next); n != nil && n.Owns() {
-		epoch = min(epoch, n.Epoch)
-	}
-	m.shard.epochAtSwitch = max(m.shard.epochAtSwitch, epoch)
-}
-
-// nodeAt returns the view's entry for the node at an address, or nil.
-func (rc *redisCluster) nodeAt(a replication.Addr) *cluster.Node {
-	if rc.view == nil {
-		return nil
-	}
-	// The ID that the node reports outranks the address, which may have been reused, even by another cluster.
-	if id := rc.members.At(a).ID; id != "" {
-		return rc.view.Node(id)
-	}
-	return rc.view.At(a.WithAlias(""))
 }
 
 // recordReplacedNodes records at which addresses a different node replies. The expected node then counts as down, although
@@ -275,12 +209,15 @@ func (rc *redisCluster) nodeAt(a replication.Addr) *cluster.Node {
 //
 // Rule: CL-3.
 func (c *Core) recordReplacedNodes(rc *redisCluster) {
-	if rc.view == nil {
+	if rc.View == nil {
 		return
 	}
 	rc.eachNode(func(i *instance) {
-		member := rc.members.Find(i.addr)
-		if member != nil && member.ID != "" && member.RecordReplaced(rc.isOtherNode(i, member.ID), c.now.Mono) {
+		member := rc.Members.Find(i.addr)
+		if member == nil || member.ID == "" {
+			return
+		}
+		if member.RecordReplaced(i.of.shard.IsOtherNode(member.ID, i.addr, i.kind == kindMaster), c.now.Mono) {
 			c.touch(i)
 		}
 	})
@@ -297,8 +234,7 @@ func (c *Core) shardDecision(m *master) cluster.Decision {
 }
 
 // clusterHold returns until when the election for shard m must wait, for example because the cluster can fail over
-// automatically or a part of it may still be serving. After a hold it returns when that ended, because the delays of
-// the ranks count from then. It returns never if no hold applies, and farAway if only an event can end the hold.
+// automatically or a part of it may still be serving. It returns never if m is not a shard or not ODOWN.
 //
 // Rule: CL-30, E-12.
 func (c *Core) clusterHold(m *master) time.Duration {
@@ -306,15 +242,7 @@ func (c *Core) clusterHold(m *master) time.Duration {
 	if s == nil || !m.odown {
 		return never
 	}
-	switch d := c.shardDecision(m); {
-	case d.Act != cluster.Wait && s.held:
-		return c.now.Mono // the hold has ended, and updateShardHold has not recorded that yet
-	case d.Act != cluster.Wait:
-		return s.holdEndedAt
-	case d.Until > 0:
-		return d.Until
-	}
-	return farAway
+	return s.hold.Until(c.shardDecision(m), c.now.Mono)
 }
 
 // updateShardHold records two facts about a failed shard that later decisions need. A shard that was down while the cluster
@@ -328,65 +256,31 @@ func (c *Core) updateShardHold(m *master) {
 		return
 	}
 	if !m.sdown {
-		s.stranded, s.holdLogged = false, false
+		s.hold.EndOutage()
 		return
 	}
-	if !s.stranded && !c.decider(s.of).Majority() {
-		s.stranded = true
+	if !s.hold.IsStranded && !c.decider(s.of).Majority() {
+		s.hold.IsStranded = true
 		c.sweepFailedShards(s.of)
 	}
 	if !m.odown {
 		return
 	}
 	d := c.shardDecisionIgnoringMaintenance(m)
-	c.logHold(m, d)
-	held := d.Act == cluster.Wait
-	if s.held && !held {
-		s.holdEndedAt = c.now.Mono
+	if mustLog := s.hold.Record(d, c.now.Mono); mustLog {
+		c.logLine(event.LevelWarning, "Shard '"+m.name+"': automatic promotion is on hold: "+d.Because)
 	}
-	s.held = held
-}
-
-// hasNoFailoverFlag reports whether r has the flag nofailover, with which an operator forbids its promotion.
-//
-// Rule: CL-36.
-func (s *shard) hasNoFailoverFlag(r *replica) bool {
-	n := s.of.nodeAt(r.addr)
-	return n != nil && n.NoFailover
-}
-
-// isForgottenByCluster reports whether the other nodes have forgotten r, so that it would get no votes.
-//
-// Rule: CL-36.
-func (s *shard) isForgottenByCluster(r *replica) bool {
-	n := s.of.nodeAt(r.addr)
-	return n != nil && n.Missing
-}
-
-// followsWrongMaster reports whether r follows a node other than the owner, or does not know that the owner has the slots. A
-// promoted replica takes the slots that it lists for its master, so r would become a master without this shard's slots.
-//
-// Rule: CL-36.
-func (s *shard) followsWrongMaster(r *replica) bool {
-	n := s.of.nodeAt(r.addr)
-	if n == nil || n.Master {
-		return false
-	}
-	// INFO shows a move before CLUSTER NODES does, and the node would take over the shard that it was moved to.
-	followed := s.of.view.At(replication.Addr{IP: r.info.MasterHost, Port: r.info.MasterPort})
-	moved := r.role == replication.Replica && followed != nil && followed.ID != s.owner && followed.Owns()
-	return moved || n.Of != s.owner || s.of.members.At(r.addr).FollowsSlotlessMaster
 }
 
 // handleNodeSDownChange handles both the start and the end of a node's SDOWN. It re-evaluates the failed shards, whose decisions
 // depend on all nodes. If the node is a master, all nodes are also polled for their view of the change.
 func (c *Core) handleNodeSDownChange(i *instance) {
 	rc := i.of.shard.of
-	if n := rc.nodeAt(i.addr); n != nil && i.sdown {
-		rc.reports.Silent(n.ID) // its last report of itself no longer outranks those of other nodes
+	if n := rc.NodeAt(i.addr); n != nil && i.sdown {
+		rc.Reports.Silent(n.ID) // its last report of itself no longer outranks those of other nodes
 	}
 	if i.kind == kindMaster {
-		rc.sweep.pollAll = true
+		rc.pollAll = true
 		if i.sdown {
 			rc.lastDownAt = c.now.Mono
 		} else if slices.ContainsFunc(rc.shards, func(m *master) bool { return m.sdown }) {

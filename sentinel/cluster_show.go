@@ -97,16 +97,16 @@ func (c *Core) showCluster(rc *redisCluster) resp.Value {
 	reply := replies.Cluster{Overview: c.clusterOverview(rc), NodeTimeout: c.outlook(rc).Timeout(), Quorum: rc.template.options.Quorum}
 	reply.Sentinels, reply.UsableSentinels, reply.NeededSentinels = c.clusterVoters(rc)
 	for _, m := range rc.shards {
-		shard := replies.Shard{Name: m.name, Master: c.replicaName(m.announcedAddr()), Owner: m.shard.owner, Node: rc.nodeAt(m.announcedAddr()), Replicas: len(m.replicas)}
+		shard := replies.Shard{Name: m.name, Master: c.replicaName(m.announcedAddr()), Owner: m.shard.Owner, Node: rc.NodeAt(m.announcedAddr()), Replicas: len(m.replicas)}
 		if m.sdown {
 			shard.Decision = new(c.shardDecision(m))
 		}
 		reply.Shards = append(reply.Shards, shard)
 	}
 	rc.eachNode(func(i *instance) {
-		member := rc.members.At(i.addr)
+		member := rc.Members.At(i.addr)
 		reply.Nodes = append(reply.Nodes, replies.ClusterNode{
-			Address: c.replicaName(i.addr), Host: c.hostOf(i), Shard: i.of.name, Role: i.role, Sight: c.nodeLiveness(i), Node: rc.nodeAt(i.addr),
+			Address: c.replicaName(i.addr), Host: c.hostOf(i), Shard: i.of.name, Role: i.role, Sight: c.nodeLiveness(i), Node: rc.NodeAt(i.addr),
 			Offset: i.info.OwnOffset(), CurrentEpoch: member.State.CurrentEpoch, MayServePartially: member.MayServePartially,
 			IsLinkDown: i.kind == kindReplica && i.info.Role == replication.Replica && !i.info.LinkUp,
 		})
@@ -120,7 +120,7 @@ func (c *Core) showCluster(rc *redisCluster) resp.Value {
 // Rule: CL-80.
 func (rc *redisCluster) refusingMasters() (refusing []*instance) {
 	for _, m := range rc.shards {
-		if i := m.announcedInstance(); !i.sdown && (i.info.Loading || rc.members.At(i.addr).RefusingSince != never) {
+		if i := m.announcedInstance(); !i.sdown && (i.info.Loading || rc.Members.At(i.addr).RefusingSince != never) {
 			refusing = append(refusing, i)
 		}
 	}
@@ -154,7 +154,7 @@ func (c *Core) hostOf(i *instance) string {
 func (c *Core) placementMoves(rc *redisCluster) []cluster.Move {
 	preferred := rc.naming().Preferred()
 	isWanted := func(i *instance) bool {
-		n := rc.nodeAt(i.addr)
+		n := rc.NodeAt(i.addr)
 		return n != nil && slices.ContainsFunc(preferred, n.HasAddress)
 	}
 	var shards [][]cluster.Seat

@@ -74,7 +74,7 @@ func (r *rig) knowSettings() {
 	for _, id := range slices.Sorted(maps.Keys(r.c.conns)) {
 		r.step(LinkUp{Link: id, Local: "10.0.9.1"})
 	}
-	rc.eachNode(func(i *instance) { rc.members.Writable(i.addr).MayServePartially = false })
+	rc.eachNode(func(i *instance) { rc.Members.Writable(i.addr).MayServePartially = false })
 }
 
 // fell is an instance that is down.
@@ -267,11 +267,11 @@ func TestSlotsInTrouble(t *testing.T) {
 		return all
 	}
 	require.Empty(t, texts())
-	r.c.noteOpenSlots(rc, &rc.shards[0].instance, []cluster.Migration{{Slot: 0, Peer: rc.shards[1].shard.owner}})
+	r.c.noteOpenSlots(rc, &rc.shards[0].instance, []cluster.Migration{{Slot: 0, Peer: rc.shards[1].shard.Owner}})
 	require.Empty(t, texts(), "it is being moved")
 	r.now.Mono += diagnose.StaleAfter + time.Minute
 	r.c.now = r.now
-	rc.view.Covered, rc.view.Disputed = cluster.Slots-5, []int{7}
+	rc.View.Covered, rc.View.Disputed = cluster.Slots-5, []int{7}
 	found := texts()
 	require.Len(t, found, 3)
 	for k, begin := range []string{"5 slots not assigned to any node. ", "1 slot claimed by two nodes in the same epoch, starting at slot 7. ", "1 slot in migration for more than 10 minutes. "} {
@@ -288,12 +288,12 @@ func TestLooksLeaveAClusterAsItWas(t *testing.T) {
 	m := rc.shards[0]
 	r.fell(&m.instance)
 	m.odown = true
-	clear(rc.members)
+	clear(rc.Members)
 	before := *m.shard
 	require.Greater(t, r.c.clusterHold(m), r.now.Mono, "the cluster can help itself")
 	require.Len(t, r.c.ClusterOverviews(0, 1), 1)
 	require.Equal(t, before, *m.shard)
-	require.Empty(t, rc.members)
+	require.Empty(t, rc.Members)
 }
 
 // A client that waits for FORGET gets a reply if the cluster is removed meanwhile.
@@ -303,7 +303,7 @@ func TestRemovedWhileANodeIsForgotten(t *testing.T) {
 	r := newShards(t, nil)
 	r.knowSettings()
 	rc := r.c.clusters[0]
-	r.fell(rc.instanceAt(rc.view.Node(nodeNumber(1)).Addr))
+	r.fell(rc.instanceAt(rc.View.Node(nodeNumber(1)).Addr))
 	r.do("sentinel", "cluster", "drx", "FORGET", nodeNumber(1), "FORCE")
 	asked := r.last
 	require.NotNil(t, rc.pendingForget)

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel/internal/cmdargs"
 	"gosentinel/sentinel/internal/refusal"
@@ -66,7 +67,7 @@ func TestAClusterIsWatched(t *testing.T) {
 	// As operators call them, from the moment on that they say so.
 	require.Equal(t, "+OK", r.line("SENTINEL", "SET", "drx", "gosentinel-cluster-shard", "10.0.0.4:6379", "m1"))
 	r.step(Persisted{Seq: r.c.seq})
-	r.wait(2 * settlePeriod)
+	r.wait(2 * cluster.SettlePeriod)
 	require.Equal(t, "*2\r\n$8\r\n10.0.0.1\r\n$4\r\n6379", r.line("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "drx/m1"))
 	require.Equal(t, "*-1", r.line("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "drx/0"))
 
@@ -138,8 +139,8 @@ func TestWhoTellsOfAnotherCluster(t *testing.T) {
 		nodeID(1) + " 10.0.0.1:6379@16379 myself,master - 0 0 9 connected 0-16383\n", // it was reset, and made a cluster of its own
 	} {
 		r.c.handleClusterNodes(rc, nil, resp.Str(text))
-		require.Len(t, rc.view.Shards, 3, "%q", text)
-		require.Equal(t, nodeID(1), rc.view.Shards[0].Owner)
+		require.Len(t, rc.View.Shards, 3, "%q", text)
+		require.Equal(t, nodeID(1), rc.View.Shards[0].Owner)
 	}
 	r.c.finishStep()
 	for range 100 {
@@ -237,7 +238,7 @@ func TestANodeThatMayNotTakeOver(t *testing.T) {
 	require.Empty(t, r.c.exclusionOf(m.replicas[0], &failoverRequest{}))
 	m.sdown = true
 	require.Equal(t, refusal.SourceUnreported, r.c.exclusionOf(m.replicas[0], &failoverRequest{}))
-	r.c.clusters[0].members.Writable(m.replicas[0].addr).NodesReportedAt = m.replicas[0].link.cmd.dialedAt + 1
+	r.c.clusters[0].Members.Writable(m.replicas[0].addr).NodesReportedAt = m.replicas[0].link.cmd.dialedAt + 1
 	require.Empty(t, r.c.exclusionOf(m.replicas[0], &failoverRequest{}))
 	r.c.handleClusterNodes(r.c.clusters[0], nil, resp.Str(strings.Replace(nodesText(1), "slave "+nodeID(1), "slave,nofailover "+nodeID(1), 1)))
 	require.Equal(t, refusal.NodeOptedOut, r.c.exclusionOf(m.replicas[0], &failoverRequest{}))

@@ -43,7 +43,7 @@ func (c *Core) registerCommand(in Request) {
 	reply := c.groupRegistration(m)
 	reply.Role, reply.Reason, reply.Reliance = role, refusal.Text(reason), c.reliance(m, addr, args.RunID)
 	if m.shard != nil {
-		reply.Standing, reply.MasterID = c.nodeStanding(m, addr), m.shard.owner
+		reply.Standing, reply.MasterID = c.nodeStanding(m, addr), m.shard.Owner
 	}
 	c.reply(in.ID, reply.Reply())
 }

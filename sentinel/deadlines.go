@@ -113,7 +113,7 @@ func (c *Core) runDueNodes() {
 	c.work = c.work[:0]
 	c.acting = false
 	for _, rc := range c.clusters {
-		rc.endStep()
+		rc.sweep.EndStep(rc.sweepPeriod())
 	}
 }
 

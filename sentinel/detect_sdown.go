@@ -28,7 +28,7 @@ func (c *Core) downTime(i *instance) time.Duration {
 	m := i.of
 	at := i.link.silentSince(c) + m.downAfter + 1
 	if m.shard != nil && i.kind != kindPeer {
-		at = min(at, m.shard.of.members.ReplacedAt(i.addr)+m.downAfter+1)
+		at = min(at, m.shard.of.Members.ReplacedAt(i.addr)+m.downAfter+1)
 	}
 	if i.kind != kindMaster {
 		return at

@@ -74,7 +74,7 @@ func (c *Core) tlsFailures(m *master) (failures []diagnose.TLSFailure) {
 func (c *Core) downCause(m *master) string {
 	d := diagnose.DownMaster{
 		Silence: m.link.silence(c), DownAfter: m.downAfter, NeverReplied: m.link.neverReplied(),
-		IsReplaced: m.seed.isReplaced, HasOtherNode: m.shard != nil && m.hasOtherNode(),
+		IsReplaced: m.seed.isReplaced, HasOtherNode: m.shard != nil && m.shard.HasOtherNode(m.addr),
 		IsShutdownOverdue: m.shutdownDownTime() <= c.now.Mono, ShuttingDownFor: c.now.Mono - m.link.shutdown.SeenAt,
 		IsReplica: m.isLinkedSeed(), MasterHost: m.info.MasterHost, MasterPort: m.info.MasterPort,
 		MayHaveRestarted: m.syncDownTime() != farAway, IsSynchronous: m.synchronous(), HasCurrentInfo: m.reportedOnThisConnection(),

@@ -56,7 +56,7 @@ func (c *Core) clusterNodeInfoPeriod(i *instance) time.Duration {
 	switch {
 	case i.replica != nil && i.of.odown && i.of.shard != nil:
 		// Beyond 50 failed masters, slow down so that the total rate of polls stays the same.
-		return max(selectPoll, time.Duration(i.of.shard.of.sweep.down)*selectPoll/50)
+		return max(selectPoll, time.Duration(i.of.shard.of.mastersDown)*selectPoll/50)
 	case i.replica != nil && i.of.odown:
 		return selectPoll
 	case i.of.shard != nil && i.of.shard.of.hasMasterDown():

@@ -28,7 +28,7 @@ const (
 //
 // Rule: CL-36.
 func (r *replica) hasReportedShardMaster() bool {
-	return r.of.shard == nil || r.of.shard.of.members.At(r.addr).NodesReportedAt > r.link.cmd.dialedAt
+	return r.of.shard == nil || r.of.shard.of.Members.At(r.addr).NodesReportedAt > r.link.cmd.dialedAt
 }
 
 // awaitsNodeAheadOf reports whether a cluster node has more of m's data than best, and is ineligible only because it
@@ -65,7 +65,7 @@ func (c *Core) hasFreshInfo(m *master, r *replica) bool {
 	since := c.freshSince(m)
 	// A full sync may have ended just before the replica was detached.
 	current := r.infoAt > since && (r.detachedAt == 0 || r.infoSentAt >= r.detachedAt)
-	return current && r.hasReportedShardMaster() && (m.shard == nil || m.shard.of.members.At(r.addr).NodesReportedAt > since)
+	return current && r.hasReportedShardMaster() && (m.shard == nil || m.shard.of.Members.At(r.addr).NodesReportedAt > since)
 }
 
 // freshSince is the time after which INFO must have arrived to count in a selection. Usually that is m's SDOWN,

@@ -25,7 +25,9 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 	old, oldLink, oldID := m.addr, m.link, m.runID
 	m.noteFormer(old)
 	c.noteSwitch(m)
-	c.recordShardSwitch(m, addr)
+	if m.shard != nil {
+		m.shard.RecordSwitch(m.addr, addr, c.now.Mono)
+	}
 	replicas := m.takeReplicas()
 	links := map[*replica]*link{}
 	var promotedLink *link

@@ -267,7 +267,7 @@ func (c *Core) supervisedDeployment(m *master) advice.Deployment {
 func (rc *redisCluster) respondingNode() *instance {
 	for _, m := range rc.shards {
 		at := m.announcedInstance()
-		node := rc.nodeAt(at.addr)
+		node := rc.NodeAt(at.addr)
 		if !at.sdown && node != nil && !node.Missing {
 			return at
 		}

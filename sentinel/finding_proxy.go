@@ -67,7 +67,7 @@ func (c *Core) hasJustSwitched(m *master) bool {
 // cannotServe reports whether this Sentinel already knows a reason why a proxy cannot serve m's clients.
 func (c *Core) cannotServe(m *master) bool {
 	lacksMajority := m.usesLeases() && c.usableSentinels(m) < quorum.Majority(m.voters())
-	isRefusing := m.shard != nil && m.shard.of.members.At(m.announcedInstance().addr).RefusingSince != never
+	isRefusing := m.shard != nil && m.shard.of.Members.At(m.announcedInstance().addr).RefusingSince != never
 	return m.sdown || lacksMajority || isRefusing || c.hasPausedWrites(m) || m.impairment() != nil || c.isSyncImpaired(m)
 }
 

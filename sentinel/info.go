@@ -277,7 +277,7 @@ func (c *Core) applyInfo(i *instance) {
 		if i.runID != "" {
 			c.event(event.Reboot, i, "")
 			if m.shard != nil {
-				m.shard.of.upkeep.stableSince = never // the cluster was unstable, even if no poll showed an outage
+				m.shard.of.stability.Interrupt() // the cluster was unstable, even if no poll showed an outage
 			}
 			if i.kind == kindMaster {
 				// Its data may be gone, and replicas would copy the emptiness (redis #2087).
@@ -301,11 +301,11 @@ func (c *Core) applyInfo(i *instance) {
 		c.recordRoleChange(i, in.Role)
 		if m.shard != nil {
 			c.handleNodeRoleChange(i, in.Role)
-			m.shard.of.upkeep.stableSince = never // a role change also shows that the cluster was unstable
+			m.shard.of.stability.Interrupt() // a role change also shows that the cluster was unstable
 		}
 	}
 	if m.shard != nil && in.Role == replication.Master {
-		m.shard.of.members.Writable(i.addr).MasterAt = c.now.Mono
+		m.shard.of.Members.Writable(i.addr).MasterAt = c.now.Mono
 	}
 	c.checkIsRedisServer(i)
 	if i.upstreamChanged {

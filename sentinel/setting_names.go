@@ -60,7 +60,7 @@ func (c *Core) settingNameResolved(n *names.Entry[nameUsers]) {
 			continue
 		}
 		if m.shard != nil {
-			m.shard.of.sweep.decider = nil
+			m.shard.of.sweep.DiscardDecider()
 		}
 		c.touch(&m.node)
 	}

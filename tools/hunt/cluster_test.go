@@ -27,13 +27,13 @@ var clusterDefects = []defect{
 		{"sentinel/cluster_order.go", "	if !bumps.IsPending() || ", "	if bumps.IsPending() || !bumps.IsPending() || "},
 	}},
 	{name: "a node that knows of no higher node is made to rise alone", transcript: "cluster-equal-epoch.txt", shows: `-failover-abort-`, edits: []edit{
-		{"sentinel/cluster_order.go", "if rc.members.At(r.addr).State.CurrentEpoch <= epoch {", "if false {"},
+		{"sentinel/cluster_order.go", "if rc.Members.At(r.addr).State.CurrentEpoch <= epoch {", "if false {"},
 	}},
 	{name: "a second node takes over beside one whose epoch is too low", transcript: "cluster-unproven-owner.txt", shows: `BROKEN .* I-52: .*`, edits: []edit{
 		{"internal/rules/cluster/decide.go", `if s.Taken != "" {`, "if false {"},
 	}},
 	{name: "always the same node is to rise before the owner", transcript: "cluster-turns-to-rise.txt", shows: `-failover-abort-not-elected master`, edits: []edit{
-		{"sentinel/cluster_order.go", "rc.members.Writable(at.addr).BumpedAt = c.now.Mono", ""},
+		{"sentinel/cluster_order.go", "rc.Members.Writable(at.addr).BumpedAt = c.now.Mono", ""},
 	}},
 	{name: "a node is made to rise before it has heard of the take-over", test: "TestEpochIsRaisedOnlyAfterTakeoverIsKnown", edits: []edit{
 		{"sentinel/cluster_order.go", "bumps.Require(n.Epoch)", ""},
@@ -76,7 +76,7 @@ var clusterDefects = []defect{
 		{"internal/rules/cluster/match.go", "return v.continuesShard(s, name, m) },", "return false },"},
 	}},
 	{name: "rescue ignores open slots", rule: "I-58", first: withHazards, edits: []edit{
-		{"sentinel/cluster_hold.go", "cmp.Or(migrating[m.shard.owner], unseen,", "cmp.Or("},
+		{"sentinel/cluster_hold.go", "cmp.Or(migrating[m.shard.Owner], unseen,", "cmp.Or("},
 	}},
 	{name: "rescue takes over another shard during a migration", ci: true, transcript: "cluster-open-slot.txt", shows: `BROKEN .* I-58: .*`, edits: []edit{
 		{"internal/rules/cluster/decide.go", "if o.firstUnsafe >= 0 {", "if false {"},
@@ -91,7 +91,7 @@ var clusterDefects = []defect{
 		{"internal/rules/bestcopy/table.go", "t.evidence(k, r.Copy)", "replication.HasData"},
 	}},
 	{name: "a late Sentinel trusts a replica with another shard's replication ID", ci: true, transcript: "cluster-moved-replica.txt", shows: `BROKEN .* I-59: .*`, edits: []edit{
-		{"sentinel/cluster_hold.go", "return seen && (m != r.of || ids.incomplete)", "return seen && m == r.of && ids.incomplete"},
+		{"internal/rules/cluster/replids.go", "return seen && (reporter != shard || isIncomplete)", "return seen && reporter == shard && isIncomplete"},
 	}},
 	{name: "a moved replica takes its former shard along", test: "TestMovedReplicaIsPromotedInItsNewShard", in: "sentinel", edits: []edit{
 		{"internal/rules/cluster/match.go", "if m.Slots == nil || s.Overlaps(m.Slots) {", "if s != nil {"},
