@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/internal/rules/health"
 	"gosentinel/internal/rules/membership"
+	"gosentinel/internal/rules/syncrep"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
@@ -63,7 +64,7 @@ type process struct {
 	hasGroupData bool
 
 	saveSetting health.SaveSetting[LinkID]
-	fitness     fitness
+	fitness     syncrep.Fitness
 	doubt       copyIntegrity
 	fsyncs      health.Fsyncs
 	cannotSave  bool

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gosentinel/internal/base/invariant"
+	"gosentinel/internal/rules/syncrep"
 	"gosentinel/quorum"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/attempt"
@@ -119,7 +120,7 @@ func (c *Core) stepElection(m *master) {
 				kind = attempt.Adoption
 			}
 		// The master is up, but a new epoch must confirm it or change its synchronous record.
-		case m.disputedSince != never, c.needsConfirmingElection(m), m.sync.changeNeeded:
+		case m.disputedSince != never, c.needsConfirmingElection(m), m.sync.change.IsNeeded:
 			kind = attempt.Dispute
 		}
 		c.reportHold(m)
@@ -455,8 +456,8 @@ func (c *Core) endFailedAttempt(m *master, pause time.Duration) {
 		pause = min(pause, c.shardRetryPause(m.shard.of))
 	}
 	if m.wantsSync() {
-		pause = min(pause, syncRetry)
-		m.sync.postponeRetry(c.now.Mono)
+		pause = min(pause, syncrep.RetryPause)
+		m.sync.change.Postpone(c.now.Mono)
 	}
 	e.pauseUntil, e.pauseAfterFailure = c.now.Mono+pause, true
 	// This is the baseline for shortenPause. The servers that are eligible now did not help, so only a change counts.

@@ -74,7 +74,7 @@ func (c *Core) addSyncFindings(m *master, found *diagnose.List) {
 		}
 	}
 	for _, p := range m.peers {
-		if k := p.sync.setting.Replicas; p.sync.hasSetting && p.countsAsVoter() && !p.sdown && k != s.Setting {
+		if k := p.sync.Setting.Replicas; p.sync.HasSetting && p.countsAsVoter() && !p.sdown && k != s.Setting {
 			g.Differing = append(g.Differing, diagnose.PeerSyncSetting{Subject: c.subject(&p.instance), Replicas: k})
 			g.Advice = c.adviceGroup(m)
 		}

@@ -7,6 +7,7 @@ import (
 	"gosentinel/internal/base/invariant"
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/internal/rules/promotion"
+	"gosentinel/internal/rules/syncrep"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
@@ -70,7 +71,7 @@ type failover struct {
 	shardAttempt
 	switchover  switchover.Progress[LinkID] // the progress of a coordinated failover
 	demoteLater bool                        // the old master is demoted once a majority has the record
-	sync        syncAttempt                 // the leader's findings in synchronous mode
+	sync        syncrep.Attempt             // the leader's findings in synchronous mode
 	catchUp     switchover.CatchUp          // the wait for the candidate of a planned failover (G-27)
 }
 
@@ -153,7 +154,7 @@ func (c *Core) failoverDue(m *master) time.Duration {
 	f := &m.failover
 	switch f.state {
 	case stateSelectSlave:
-		return min(c.selectDue(m), c.catchUpDue(m), c.earliestFuture(f.sync.nextPoll))
+		return min(c.selectDue(m), c.catchUpDue(m), c.earliestFuture(f.sync.NextPoll))
 	case stateWaitPromotion:
 		if f.kind.Coordinates() {
 			return c.switchoverDue(m)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"gosentinel/internal/rules/syncrep"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/pacing"
@@ -32,7 +33,7 @@ func (c *Core) repointTime(m *master, r *replica) time.Duration {
 	}
 	// Writes need replicas, and a later election may have ended the leader's reconfiguration (SY-13).
 	if m.synchronous() && c.hasSyncSlot(m) {
-		return since + syncRetry
+		return since + syncrep.RetryPause
 	}
 	// If the leader is gone, its pacing need not be respected.
 	if at, takesOver := c.repointTakeoverTime(m); takesOver {

@@ -188,12 +188,7 @@ func (m *master) usesLeases() bool {
 	if m.proxiedUntil == 0 || m.wantsSync() {
 		return m.wantsSync()
 	}
-	inContact := 1
-	for _, p := range m.peers {
-		if p.countsAsVoter() && p.link.lastValidReply > m.proxiedUntil {
-			inContact++
-		}
-	}
+	inContact := 1 + m.countPeersThat(func(p *peer) bool { return p.countsAsVoter() && p.link.lastValidReply > m.proxiedUntil })
 	return inContact == 1 || inContact < quorum.Need(m.voters(), m.options.Quorum)
 }
 

@@ -20,16 +20,10 @@ import (
 // leader's part, and sync_status.go reports it. Package syncrep has the rules, and docs/spec/sync.md specifies them.
 
 const (
-	// syncRetry is the pause after a failed attempt. Writers are waiting, so failover-timeout is too long.
-	syncRetry = time.Second
-	// maxSyncBackoff bounds the pause between changes of the record that fail. Each attempt pauses writes.
-	maxSyncBackoff = 30 * time.Second
 	// minAbsenceGrace allows for replicas that reconnect and acknowledge once a second.
 	minAbsenceGrace = 3 * time.Second
 	// joinPoll is how often a replica is polled while only its rewrite keeps it from joining.
 	joinPoll = 200 * time.Millisecond
-	// recordArrivalTimeout is how long the record of a new config epoch may take to arrive before an election creates another.
-	recordArrivalTimeout = 500 * time.Millisecond
 )
 
 // syncState is a master's synchronous mode. The zero value is a mode that was never on.
@@ -45,17 +39,10 @@ type syncState struct {
 	attendance syncrep.Attendance
 	spansHosts bool // the cached result of master.spansHosts
 	repair     syncrep.RepairPlan
+	change     syncrep.ChangeSchedule
+	durability syncrep.Durability
 
-	changeNeeded bool          // the cached result of needsSyncChange
-	changeSince  time.Duration // when changeNeeded last changed
-	retryAt      time.Duration // the earliest start of the next change
-	failures     int           // consecutive failed changes, for the backoff
-
-	emptiedRunID             string // a process that was found empty when it was promoted
-	durableRunID             string // the master process that runs with appendfsync always
-	durabilityQueryRunID     string // the process that was last queried for appendfsync, on the connection durabilityQueryConn
-	durabilityQueryConn      LinkID
-	isDurabilityQueryPending bool // that query is in flight
+	emptiedRunID string // a process that was found empty when it was promoted
 
 	sharedLoginUntil time.Duration // until then, an embedded proxy is assumed to use this Sentinel's login
 
@@ -100,7 +87,8 @@ func (c *Core) stepSync(m *master) {
 		return
 	}
 	if target := c.syncTarget(m); target != s.target {
-		s.target, s.failures, s.retryAt = target, 0, 0
+		s.target = target
+		s.change.ResetBackoff()
 		c.rescheduleAfterSyncChange(m)
 	}
 	s.spansHosts = m.spansHosts()
@@ -113,9 +101,7 @@ func (c *Core) stepSync(m *master) {
 	if m.synchronous() {
 		s.attendance.Observe(&s.record, c.syncServers(m, s.recordAt), c.now.Mono, m.absenceGrace())
 	}
-	if needed := c.needsSyncChange(m); needed != s.changeNeeded {
-		s.changeNeeded, s.changeSince = needed, c.now.Mono
-	}
+	s.change.Observe(c.now.Mono, c.needsSyncChange(m))
 	c.sendNotices(m)
 	c.logSyncStatus(m)
 }
@@ -125,7 +111,7 @@ func (c *Core) stepSync(m *master) {
 func (c *Core) rescheduleAfterSyncChange(m *master) {
 	m.eachInstance(func(i *instance) { c.touch(i) })
 	for _, p := range m.peers {
-		p.sync.urgent = true
+		p.sync.Hurry()
 	}
 	if m.leases != nil {
 		c.touch(m.leases)
@@ -145,9 +131,9 @@ func (c *Core) adoptRecord(m *master, record syncrep.Record) {
 	c.acceptJoined(m, &record)
 	s.attendance.Adopt(&s.record, &record, c.now.Mono)
 	s.record, s.recordAt = record, c.now.Mono
-	s.changeNeeded, s.emptiedRunID = false, ""
+	s.change.IsNeeded, s.emptiedRunID = false, ""
 	m.options.SyncRecord = record.String()
-	m.failover.sync.reset() // its offsets belong to the previous record
+	m.failover.sync.Reset() // its offsets belong to the previous record
 	c.adoptEpoch(quorum.Epoch(record.Epoch), m)
 	c.markMasterChanged(m)
 	c.rescheduleAfterSyncChange(m)
@@ -192,7 +178,7 @@ func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 		isCurrent := i.reportedOnThisConnection() && i.infoSentAt >= since
 		isValid := !i.infoError && i.info.RunID != ""
 		if responds && isCurrent && isValid {
-			s.Info, s.Durable = &i.info, i.info.RunID == m.sync.durableRunID
+			s.Info, s.Durable = &i.info, i.info.RunID == m.sync.durability.DurableRunID
 		}
 		if s.Info != nil && m.sdown {
 			s.Copy = m.copies.history.Locate(s.Info)
@@ -210,10 +196,10 @@ func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 		s.StaleFile = r.hasOutdatedFiles()
 		s.Unwanted = c.candidateSetting(r) == candidateNever && !r.process.doubt.stayedOut
 		s.Rejecting, s.StoppedGroup = r.isRejecting(), r.process.doubt.rejections.StoppedGroup
-		s.FlushesEarly = r.process.fitness.earlyFlush != ""
+		s.FlushesEarly = r.process.fitness.EarlyFlush != ""
 		s.Stalled = slices.ContainsFunc(stalled, s.Addr.Same)
 		// A member must be promotable and reconfigurable, and each role change runs CLIENT KILL.
-		s.Excluded = c.candidateSetting(r) == candidateNever || c.mustNotReconfigure(r) || r.isClusterNode() || r.process.fitness.killDenied
+		s.Excluded = c.candidateSetting(r) == candidateNever || c.mustNotReconfigure(r) || r.isClusterNode() || r.process.fitness.KillDenied
 		servers = append(servers, s)
 	}
 	return servers
@@ -246,7 +232,7 @@ func (m *master) mayKeepMaster(s *syncrep.Server) bool {
 	if m.synchronous() {
 		return m.sync.record.Intact(s)
 	}
-	return s.Info != nil && s.Info.Role == replication.Master && !s.Info.Loading && !m.process.fitness.killDenied
+	return s.Info != nil && s.Info.Role == replication.Master && !s.Info.Loading && !m.process.fitness.KillDenied
 }
 
 // proposeRecord returns the record that m should have, without an epoch.
@@ -327,18 +313,13 @@ func (m *master) syncInstance(k int) *instance {
 }
 
 // syncChangeTime returns when this Sentinel may start an election for another record. It returns farAway if no change
-// is needed or too few Sentinels are reachable to win. A missing record may still be in flight from a peer, so that
-// case waits for recordArrivalTimeout.
+// is needed or too few Sentinels are reachable to win.
 func (c *Core) syncChangeTime(m *master) time.Duration {
 	s := &m.sync
-	if !s.changeNeeded || c.usableSentinels(m) < quorum.Need(m.voters(), m.options.Quorum) {
+	if !s.change.IsNeeded || c.usableSentinels(m) < quorum.Need(m.voters(), m.options.Quorum) {
 		return farAway
 	}
-	since := s.changeSince
-	if m.synchronous() && !m.hasCurrentRecord() {
-		since += recordArrivalTimeout
-	}
-	return max(since, s.retryAt)
+	return s.change.Start(m.synchronous() && !m.hasCurrentRecord())
 }
 
 // syncDownTime returns since when the master counts as SDOWN although it may respond, because it has restarted or been
@@ -467,9 +448,6 @@ func (c *Core) applySyncSetting(m *master, before int) refusal.Reason {
 func (m *master) isProxyTooOld(holder string) bool {
 	return m.wantsSync() && !strings.HasSuffix(holder, syncrep.HolderSuffix)
 }
-
-// postponeRetry delays the next change of the record after a failed attempt.
-func (s *syncState) postponeRetry(now time.Duration) { s.retryAt = max(s.retryAt, now+syncRetry) }
 
 // noteSharedLogin records that an embedded proxy uses this Sentinel's login, so that SENTINEL SET also tests the
 // commands that the proxy needs.

@@ -24,10 +24,7 @@ func (c *Core) decideSynchronously(d *decision, g *bestcopy.Group, want *failove
 	if attempt != nil && attempt.state >= stateSelectSlave {
 		// Proxies may acknowledge writes until the election, so earlier INFO can lack some.
 		since = attempt.electedAt
-		// Reuse the offset that promoteMember has found. One with a replID is from keepMaster and does not apply.
-		if attempt.sync.hasRequired && attempt.sync.replID == "" {
-			request.Required = attempt.sync.required
-		}
+		request.Required = attempt.sync.Required() // reuse the offset that promoteMember has found
 	}
 	servers := c.syncServers(m, since)
 	// The configured master is itself a candidate if it is no longer the record's master, such as after a restart.

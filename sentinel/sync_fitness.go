@@ -16,33 +16,16 @@ import (
 //
 // Rule: SY-18.
 
-const (
-	// fitnessPeriod is how often the tests are repeated on one connection.
-	fitnessPeriod = 10 * time.Second
-	// noClientID is a client ID that no server assigns.
-	noClientID = "9223372036854775807"
-)
+// noClientID is a client ID that no server assigns.
+const noClientID = "9223372036854775807"
 
-// fitness holds the test results of one server process.
-type fitness struct {
-	testedOn LinkID
-	testedAt time.Duration
-	pending  int // tests in flight on the connection testedOn
-
-	killDenied    bool   // its ACL denies CLIENT KILL, which each role change needs
-	barrierDenied bool   // its ACL denies WAIT or PUBLISH; tested only before SENTINEL SET turns the mode on
-	earlyFlush    string // its repl-diskless-load, if that deletes the data before a snapshot has arrived
-}
-
-// testServers tests each server on every new connection and every fitnessPeriod while the mode is on or set, because
-// ACLs and settings can change at run time.
+// testServers repeats the tests that are due while the mode is on or set.
 func (c *Core) testServers(m *master) {
 	if !m.wantsSync() || m.sdown {
 		return
 	}
 	m.eachServer(func(i *instance) {
-		f := &i.process.fitness
-		if f.testedOn != i.link.cmd.id || c.now.Mono >= f.testedAt+fitnessPeriod {
+		if i.process.fitness.IsDue(c.now.Mono, syncrep.Conn(i.link.cmd.id)) {
 			c.testServer(i, false)
 		}
 	})
@@ -63,12 +46,9 @@ func (c *Core) testServer(i *instance, barrier bool) {
 		return
 	}
 	m, f, cn := i.of, &i.process.fitness, &i.link.cmd
-	if f.testedOn != cn.id {
-		f.pending = 0
-	}
-	f.testedOn, f.testedAt, f.barrierDenied = cn.id, c.now.Mono, false
+	f.Begin(c.now.Mono, syncrep.Conn(cn.id))
 	send := func(kind sendKind, command ...string) {
-		f.pending++
+		f.NoteSent()
 		c.sendNow(cn, pending{kind: kind, inst: i}, command)
 	}
 	send(sendKillTest, m.commandName("CLIENT"), "KILL", "ID", noClientID)
@@ -82,27 +62,13 @@ func (c *Core) testServer(i *instance, barrier bool) {
 	}
 }
 
-// fitnessReply records in i's fitness the reply to one of the commands that testServer has sent; kind says which. A
-// server that denies CLIENT KILL cannot be reconfigured, one that denies WAIT or PUBLISH cannot confirm a proxy's writes,
-// and one that deletes its data when a full sync begins loses its copy if the master then fails.
-//
-// It then reschedules the master, whose members and status depend on the results, and each SENTINEL SET that waits for them.
+// fitnessTests maps the commands that testServer sends to their tests.
+var fitnessTests = map[sendKind]syncrep.FitnessTest{sendKillTest: syncrep.KillTest, sendFlushTest: syncrep.FlushTest, sendBarrierTest: syncrep.BarrierTest}
+
+// fitnessReply records the reply to one of the commands that testServer has sent; kind says which. It then reschedules
+// the master, whose members and status depend on the results, and each SENTINEL SET that waits for them.
 func (c *Core) fitnessReply(i *instance, kind sendKind, v resp.Value) {
-	f := &i.process.fitness
-	f.pending = max(0, f.pending-1)
-	denied := v.Kind == resp.Error && syncrep.IsDenial(v.Str)
-	switch {
-	case kind == sendBarrierTest: // the test has two commands, and a denial of either fails it
-		f.barrierDenied = f.barrierDenied || denied
-	case v.Kind == resp.Error && !denied: // an error such as BUSY proves nothing, so the previous result stays
-	case kind == sendKillTest:
-		f.killDenied = denied
-	default: // sendFlushTest, which passes if CONFIG GET is denied
-		f.earlyFlush = ""
-		if setting := v.Unfold().Elems; len(setting) == 2 && syncrep.FlushesEarly(setting[1].Str) {
-			f.earlyFlush = problems.Printable(setting[1].Str)
-		}
-	}
+	i.process.fitness.NoteReply(fitnessTests[kind], v)
 	c.touch(&i.of.node)
 	for _, s := range c.pendingSets {
 		c.touch(s)
@@ -113,8 +79,8 @@ func (c *Core) fitnessReply(i *instance, kind sendKind, v resp.Value) {
 func (c *Core) unfitServer(m *master, counts func(*instance) bool) (unfit *diagnose.UnfitServer) {
 	m.eachServer(func(i *instance) {
 		f := &i.process.fitness
-		if unfit == nil && (f.killDenied || f.earlyFlush != "") && counts(i) {
-			unfit = &diagnose.UnfitServer{Address: c.replicaName(i.addr), IsKillDenied: f.killDenied, EarlyFlush: f.earlyFlush}
+		if unfit == nil && (f.KillDenied || f.EarlyFlush != "") && counts(i) {
+			unfit = &diagnose.UnfitServer{Address: c.replicaName(i.addr), IsKillDenied: f.KillDenied, EarlyFlush: f.EarlyFlush}
 		}
 	})
 	return unfit
@@ -129,7 +95,7 @@ func (c *Core) mayJoin(i *instance) bool {
 // the commands with which a proxy confirms writes, or "".
 func (c *Core) serverDenyingBarrier(m *master) (address string) {
 	m.eachServer(func(i *instance) {
-		if address == "" && i.process.fitness.barrierDenied && c.mayJoin(i) {
+		if address == "" && i.process.fitness.BarrierDenied && c.mayJoin(i) {
 			address = c.replicaName(i.addr)
 		}
 	})
@@ -171,8 +137,7 @@ func (s *pendingSet) due(*Core) time.Duration { return s.deadline }
 func (s *pendingSet) act(c *Core) {
 	testing := false
 	s.of.eachServer(func(i *instance) {
-		f := &i.process.fitness
-		testing = testing || f.pending > 0 && f.testedOn == i.link.cmd.id && !i.sdown
+		testing = testing || i.process.fitness.IsTesting(syncrep.Conn(i.link.cmd.id)) && !i.sdown
 	})
 	if testing && c.now.Mono < s.deadline {
 		return

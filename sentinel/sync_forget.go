@@ -36,7 +36,8 @@ func (m *master) forgetMemberRefusal(r *replica) refusal.Reason {
 func (m *master) forgetMember(addr replication.Addr) {
 	s := &m.sync
 	if s.isMember(addr) && !m.isForgotten(addr) {
-		s.forgotten, s.retryAt = append(s.forgotten, s.recordedAddr(addr)), 0
+		s.forgotten = append(s.forgotten, s.recordedAddr(addr))
+		s.change.EndPause()
 	}
 }
 

@@ -2,7 +2,6 @@ package sentinel
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"gosentinel/internal/rules/syncrep"
@@ -15,27 +14,8 @@ import (
 // Sentinels share the record of synchronous mode (the number k of replicas that must acknowledge a write, and the
 // members) by exchanging notices. A notice and its reply both carry the sender's setting, record and latest vote.
 
-const (
-	noticePeriod = time.Second
-	// confirmationAge is how long a peer's reply confirms the record.
-	confirmationAge = 3 * time.Second
-)
-
-// peerSync is the state of the exchange of notices with one peer.
-type peerSync struct {
-	hasSetting       bool // a notice has been received, so setting is valid
-	setting          syncrep.Setting
-	request          syncrep.Notice // the latest notice that the peer has sent as a request
-	reply            syncrep.Notice // the peer's latest reply, to a request sent at replyRequestedAt
-	replyRequestedAt time.Duration
-	// refusal classifies the peer's error reply to the last notice, on the connection refusedOn.
-	refusal   syncrep.NoticeError
-	refusedOn LinkID
-
-	sentAt time.Duration
-	sentOn LinkID // the connection on which a notice is in flight, or 0
-	urgent bool   // the next notice does not wait for its period
-}
+// confirmationAge is how long a peer's reply confirms the record.
+const confirmationAge = 3 * time.Second
 
 // syncCommand handles SENTINEL SYNC <master>, which returns the status, and its NOTICE form, which peers send.
 //
@@ -58,11 +38,7 @@ func (c *Core) syncCommand(in Request) {
 
 // replyToNotice applies a peer's notice and replies with this Sentinel's, so that one round trip updates both sides.
 func (c *Core) replyToNotice(in Request, m *master) {
-	var words []string
-	for _, arg := range in.Args[4:min(len(in.Args), 4+syncrep.MaxNoticeWords)] {
-		words = append(words, string(arg))
-	}
-	n, err := syncrep.ParseNotice(words)
+	n, err := syncrep.ParseNoticeRequest(in.Args[4:])
 	if err != nil {
 		c.replyError(in.ID, "ERR Invalid argument for SENTINEL SYNC NOTICE: "+err.Error())
 		return
@@ -70,15 +46,11 @@ func (c *Core) replyToNotice(in Request, m *master) {
 	// Only a known peer's notice is applied. An unknown Sentinel still gets the record in the reply,
 	// because it must not act as if the mode were off.
 	if p := m.findPeer(n.RunID); p != nil && p.countsAsVoter() {
-		p.sync.request = n
+		p.sync.Request = n
 		c.applyNotice(p, &n)
 	}
 	own := c.notice(m)
-	var reply []resp.Value
-	for _, word := range own.Words() {
-		reply = append(reply, resp.Str(word))
-	}
-	c.reply(in.ID, resp.List(reply...))
+	c.reply(in.ID, own.AsReply())
 }
 
 func (c *Core) notice(m *master) syncrep.Notice {
@@ -104,7 +76,7 @@ func (c *Core) enforcesSync(m *master) bool {
 // implausibly high, which could exhaust the epochs.
 func (c *Core) applyNotice(p *peer, n *syncrep.Notice) {
 	m := p.of
-	p.sync.hasSetting, p.sync.setting = true, n.Setting
+	p.sync.HasSetting, p.sync.Setting = true, n.Setting
 	isNewer := n.Record.Epoch > m.sync.record.Epoch
 	if isNewer && !quorum.Absurd(c.epoch, quorum.Epoch(n.Record.Epoch)) {
 		record := n.Record
@@ -120,56 +92,41 @@ func (c *Core) applyNotice(p *peer, n *syncrep.Notice) {
 // Rule: SY-9.
 func (c *Core) sendNotices(m *master) {
 	for _, p := range m.peers {
-		s, cn := &p.sync, &p.link.cmd
-		canSend := p.connected() && !p.isDisplaced() && !p.link.isFull()
-		if !canSend || s.sentOn == cn.id { // at most one notice is in flight
+		if !p.connected() || p.isDisplaced() || p.link.isFull() {
 			continue
 		}
-		if !s.urgent && !m.wantsSync() {
-			continue // while the mode is off, only changes are sent
-		}
-		if due := s.sentAt + noticePeriod; !s.urgent && s.sentAt != 0 && c.now.Mono < due {
+		if due := p.sync.Due(c.now.Mono, syncrep.Conn(p.link.cmd.id), m.wantsSync()); due > c.now.Mono {
 			m.sync.next = min(m.sync.next, due)
 			continue
 		}
 		c.sendNotice(p)
 	}
 	if m.wantsSync() { // a peer may connect, and the status changes with time
-		m.sync.next = min(m.sync.next, c.now.Mono+noticePeriod)
+		m.sync.next = min(m.sync.next, c.now.Mono+syncrep.NoticePeriod)
 	}
 }
 
 func (c *Core) sendNotice(p *peer) {
 	own := c.notice(p.of)
-	p.sync.sentAt, p.sync.sentOn, p.sync.urgent = c.now.Mono, p.link.cmd.id, false
+	p.sync.NoteSent(c.now.Mono, syncrep.Conn(p.link.cmd.id))
 	c.sendNow(&p.link.cmd, pending{kind: sendNotice, inst: &p.instance}, append([]string{"SENTINEL", "SYNC", p.of.name, "NOTICE"}, own.Words()...))
 }
 
-// noticeReply handles p's reply to a notice. It keeps an error, which can show that p does not support the mode. It
-// stores when the request was sent, because the reply is only known to be newer than that.
+// noticeReply handles p's reply to a notice.
 func (c *Core) noticeReply(p *peer, v resp.Value, sent pending) {
-	m, s := p.of, &p.sync
-	s.sentOn, s.refusal = 0, syncrep.NoticeInconclusive
-	c.touch(&m.node)
+	c.touch(&p.of.node)
 	if v.Kind == resp.Error {
-		s.refusal, s.refusedOn = syncrep.ClassifyNoticeError(c.printableError(p.link, v.Str)), p.link.cmd.id
+		p.sync.NoteError(syncrep.Conn(p.link.cmd.id), c.printableError(p.link, v.Str))
 		return
 	}
-	var words []string
-	for _, e := range v.Elems[:min(len(v.Elems), syncrep.MaxNoticeWords)] {
-		words = append(words, strings.Clone(e.Str))
+	if n, isValid := p.sync.NoteReply(v, p.runID, sent.sentAt); isValid {
+		c.applyNotice(p, &n)
+		c.reconsiderStrayReplicas(p.of)
 	}
-	n, err := syncrep.ParseNotice(words)
-	if err != nil || n.RunID != p.runID {
-		return
-	}
-	s.reply, s.replyRequestedAt = n, sent.sentAt
-	c.applyNotice(p, &n)
-	c.reconsiderStrayReplicas(m)
 }
 
 func (m *master) peerWantsSync() bool {
-	return slices.ContainsFunc(m.peers, func(p *peer) bool { return p.sync.setting.Replicas > 0 })
+	return slices.ContainsFunc(m.peers, func(p *peer) bool { return p.sync.Setting.Replicas > 0 })
 }
 
 // syncTarget returns the k that the group should have, from the settings of the Sentinels that respond. The highest
@@ -184,8 +141,8 @@ func (c *Core) syncTarget(m *master) int {
 		case !p.countsAsVoter() || p.sdown || !p.connected():
 		case p.lacksSync():
 			settings = append(settings, syncrep.Setting{})
-		case p.sync.hasSetting:
-			settings = append(settings, p.sync.setting)
+		case p.sync.HasSetting:
+			settings = append(settings, p.sync.Setting)
 		}
 	}
 	voters := max(m.voters(), m.options.Quorum)
@@ -202,7 +159,7 @@ func (c *Core) syncTarget(m *master) int {
 func (p *peer) lacksSync() bool {
 	l := p.link
 	isOtherProgram := l.kindOn == l.cmd.id && !l.refusesInfo && !l.isGosentinel
-	return isOtherProgram || p.sync.refusedOn == l.cmd.id && p.sync.refusal == syncrep.NoticeUnknown
+	return isOtherProgram || p.sync.Refusal(syncrep.Conn(l.cmd.id)) == syncrep.NoticeUnknown
 }
 
 // unsupportedSyncPeer returns a running peer that could promote or repoint a server without
@@ -211,7 +168,7 @@ func (p *peer) lacksSync() bool {
 // Rule: SY-7.
 func (c *Core) unsupportedSyncPeer(m *master) *peer {
 	for _, p := range m.peers {
-		denied := p.sync.refusedOn == p.link.cmd.id && p.sync.refusal == syncrep.NoticeDenied
+		denied := p.sync.Refusal(syncrep.Conn(p.link.cmd.id)) == syncrep.NoticeDenied
 		if p.countsAsVoter() && p.connected() && !p.sdown && (p.lacksSync() || denied) {
 			return p
 		}
@@ -233,7 +190,7 @@ func (c *Core) describeUnsupportedPeer(m *master) *diagnose.UnsupportedPeer {
 //
 // Rule: SY-7.
 func (m *master) mayVoteUnderRecord(p *peer, epoch quorum.Epoch) bool {
-	return !m.synchronous() || p != nil && p.sync.request.Earns(&m.sync.record, uint64(epoch))
+	return !m.synchronous() || p != nil && p.sync.Request.Earns(&m.sync.record, uint64(epoch))
 }
 
 // ensureRecordConfirmed reports whether enough Sentinels for an election have confirmed m's record, in replies to
@@ -250,10 +207,9 @@ func (c *Core) ensureRecordConfirmed(m *master, since time.Duration) bool {
 	confirmed := 1 // this Sentinel
 	for _, p := range m.peers {
 		switch s := &p.sync; {
-		case s.replyRequestedAt >= since && s.reply.Confirms(&m.sync.record) && p.countsAsVoter():
+		case s.HasReplySince(since) && s.Reply.Confirms(&m.sync.record) && p.countsAsVoter():
 			confirmed++
-		case s.sentAt < since && !s.urgent:
-			s.urgent = true
+		case s.HurryIfNotSentSince(since):
 			c.touch(&m.node)
 		}
 	}

@@ -93,7 +93,7 @@ func (m *master) rejectingMember() *replica {
 }
 
 // repairRejecting selects the next repair, and starts it if this Sentinel leads it. It needs no
-// deadline, because stepSync runs every noticePeriod.
+// deadline, because stepSync runs every syncrep.NoticePeriod.
 func (c *Core) repairRejecting(m *master) {
 	plan, now := &m.sync.repair, c.now.Mono
 	r := c.planRepair(m)
@@ -137,8 +137,8 @@ func (c *Core) planRepair(m *master) *replica {
 func (c *Core) leadsRepair(m *master) bool {
 	var recent []syncrep.Notice
 	for _, p := range m.peers {
-		if p.countsAsVoter() && p.sync.replyRequestedAt >= c.now.Mono-confirmationAge {
-			recent = append(recent, p.sync.reply)
+		if p.countsAsVoter() && p.sync.HasReplySince(c.now.Mono-confirmationAge) {
+			recent = append(recent, p.sync.Reply)
 		}
 	}
 	own := c.notice(m)

@@ -121,7 +121,8 @@ func (c *Core) resyncUpgraded(m *master) {
 		case !c.needsResync(r):
 			doubt.resyncAt = 0
 		case doubt.resyncAt == 0:
-			doubt.resyncAt = c.now.Mono + time.Duration(c.lowerRunIDs(m))*resyncStagger
+			rank := m.countPeersThat(func(p *peer) bool { return p.runID < c.myID && c.isResponsivePeer(p) })
+			doubt.resyncAt = c.now.Mono + time.Duration(rank)*resyncStagger
 		}
 		if doubt.resyncAt == 0 || c.now.Mono < doubt.resyncAt || !c.ensureSafeToRepoint(m, r) {
 			continue
@@ -161,16 +162,6 @@ func (c *Core) needsResync(r *replica) bool {
 	wouldJoin := in.Version.CanFollow(m.process.Version) && c.mayJoin(&r.instance) && !m.sync.record.HasProcess(in.RunID)
 	// Maintenance is no obstacle: r already follows the record's master, and cannot rejoin without this sync.
 	return inSync && wouldJoin && c.hasSteadyMaster(m) && !c.mustNotReconfigure(r)
-}
-
-// lowerRunIDs counts the responding peers that act before this Sentinel.
-func (c *Core) lowerRunIDs(m *master) (n int) {
-	for _, p := range m.peers {
-		if p.runID < c.myID && c.isResponsivePeer(p) {
-			n++
-		}
-	}
-	return n
 }
 
 // resyncReply handles the reply to forceFullSync. On success it records the time, so that observeCopyIntegrity accepts only

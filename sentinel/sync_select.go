@@ -2,10 +2,8 @@ package sentinel
 
 import (
 	"slices"
-	"time"
 
 	"gosentinel/internal/rules/syncrep"
-	"gosentinel/internal/wire/reply"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
@@ -18,28 +16,6 @@ import (
 //
 // This file is the elected leader's part. Votes wait for the proxies' leases to end, so no write is acknowledged after
 // the election. Every decision here therefore uses only INFO that was requested after it.
-
-// syncAttempt is the leader's state during one attempt. Each attempt starts with the zero value.
-type syncAttempt struct {
-	// required is the lowest offset found to cover every acknowledged write, if hasRequired is set. Later
-	// decisions reuse it, because clients that bypass the proxies keep raising the offsets and no replica might catch up.
-	required    int64
-	hasRequired bool
-	replID      string // of the master that reported required, when the master is kept
-	nextPoll    time.Duration
-
-	// disconnectedOn is the connection on which the master was sent CLIENT KILL, at disconnectedAt.
-	disconnectedOn LinkID
-	disconnectedAt time.Duration
-
-	detachedAt time.Duration // when detachAndAwaitCatchUp began to wait; 0 = it has not
-
-	basis     syncrep.Basis     // why the chosen server may be promoted
-	selection syncrep.Selection // its process and data when it was chosen
-	// restoring means that the promotion was sent to the configured master itself, at restoredAt.
-	restoring  bool
-	restoredAt time.Duration
-}
 
 // usesSyncRules reports whether selectSynchronously decides m's attempt: the mode is on, or the attempt is to turn it
 // on. Until the mode is on, a master that is down is replaced as usual.
@@ -64,7 +40,7 @@ func (c *Core) selectSynchronously(m *master) {
 	lacksQuorum := f.kind == attempt.Dispute && m.isUnreachableOnlyHere()
 	prefersMaster := !f.kind.IsManual() && (!m.sdown || lacksQuorum) && !f.promotionWasSent
 	switch {
-	case f.sync.restoring:
+	case f.sync.Restoring:
 		c.finishRestore(m)
 	case prefersMaster && m.mayKeepMaster(&servers[0]):
 		c.keepMaster(m, servers, late)
@@ -79,7 +55,9 @@ func (c *Core) selectSynchronously(m *master) {
 		return
 	}
 	if c.now.Mono < c.selectEnd(m) {
-		c.pollMembers(m)
+		if f.sync.AdvancePoll(c.now.Mono, f.stateSince) {
+			m.eachInstance(c.requestInfoNow)
+		}
 		return
 	}
 	if why := c.syncFailoverBlocked(m).String(); why != "" && m.synchronous() {
@@ -99,50 +77,34 @@ func (c *Core) awaitsMembers(m *master, servers []syncrep.Server) bool {
 	return false
 }
 
-// pollMembers requests INFO more often than an ordinary selection does, because writes are paused meanwhile.
-func (c *Core) pollMembers(m *master) {
-	f := &m.failover
-	if c.now.Mono < f.sync.nextPoll {
-		return
-	}
-	if f.sync.nextPoll != 0 { // on the first call, the election has just requested INFO
-		m.eachInstance(c.requestInfoNow)
-	}
-	f.sync.nextPoll = c.now.Mono + replication.HandoverPoll(c.now.Mono-f.stateSince)
-}
-
 // keepMaster ends an election with a new record under the same master. It first waits until k replicas of the new
 // record have the master's offset, so that no acknowledged write loses its copies. If they have not when the selection
 // ends (late), it repeats the old record in the new epoch, which is always safe.
 //
 // Rule: SY-8.
 func (c *Core) keepMaster(m *master, servers []syncrep.Server, late bool) {
-	s, a := &m.sync, &m.failover.sync
-	// The master's first offset after the election covers every acknowledged write.
-	if in := servers[0].Info; !a.hasRequired || a.replID != in.ReplID {
-		a.required, a.hasRequired, a.replID = in.MasterOffset, true, in.ReplID
-	}
+	s := &m.sync
+	required := m.failover.sync.ObserveMaster(servers[0].Info)
 	next := c.proposeRecord(m, servers)
 	if s.target > 0 && c.unsupportedSyncPeer(m) != nil {
 		next = s.record // that peer would ignore a new record
 	}
 	unchanged := next.SameContent(&s.record)
-	ready := !unchanged && next.Covered(servers, a.required) && !c.awaitsAnyReplica(m, servers)
+	ready := !unchanged && next.Covered(servers, required) && !c.awaitsAnyReplica(m, servers)
 	if ready && !m.synchronous() {
 		ready = c.disconnectProxies(m)
 	}
 	switch {
-	case unchanged && !(s.changeNeeded && c.awaitsAnyReplica(m, servers)):
+	case unchanged && !(s.change.IsNeeded && c.awaitsAnyReplica(m, servers)):
 		// There is nothing to change, and no pending reply could alter that.
 	case ready:
-		s.failures = 0
-	case !late && (unchanged || s.changeNeeded):
+		s.change.NoteSuccess()
+	case !late && (unchanged || s.change.IsNeeded):
 		return // wait for replies, or for the replicas to catch up
 	default:
-		// The change has failed. Repeat the old record and back off, because each attempt pauses writes.
+		// The change has failed. Repeat the old record and back off.
 		next = s.record
-		s.retryAt = c.now.Mono + min(syncRetry<<min(s.failures, 8), maxSyncBackoff)
-		s.failures++
+		s.change.NoteFailure(c.now.Mono)
 	}
 	if !c.confirmLeadOrAbort(m) {
 		return
@@ -166,11 +128,10 @@ func (c *Core) keepMaster(m *master, servers []syncrep.Server, late bool) {
 // Rule: SY-17.
 func (c *Core) disconnectProxies(m *master) bool {
 	a, cn := &m.failover.sync, &m.link.cmd
-	if a.disconnectedOn != cn.id {
-		a.disconnectedOn, a.disconnectedAt = cn.id, c.now.Mono
+	if a.BeginDisconnect(c.now.Mono, syncrep.Conn(cn.id)) {
 		c.sendNow(cn, pending{kind: sendFollowUp, inst: &m.instance}, replication.DisconnectClients(m.commandName)[0])
 	}
-	return m.infoSentAt > a.disconnectedAt
+	return m.infoSentAt > a.DisconnectedAt
 }
 
 // awaitsAnyReplica reports whether a connected replica, member or not, may still reply in time to be part of the new
@@ -197,7 +158,7 @@ func (c *Core) awaitsAnyReplica(m *master, servers []syncrep.Server) bool {
 func (c *Core) promoteMember(m *master, servers []syncrep.Server, late bool) {
 	f := &m.failover
 	d := c.decision(m)
-	f.sync.required, f.sync.hasRequired, f.sync.replID = d.sync.Required, d.sync.Required >= 0, ""
+	f.sync.NoteRequired(d.sync.Required)
 	if !c.syncCanPromote(d) || d.sync.Basis == syncrep.CatchingUp || c.maintenanceForbids(m, d) {
 		return
 	}
@@ -213,23 +174,20 @@ func (c *Core) promoteMember(m *master, servers []syncrep.Server, late bool) {
 		return
 	}
 	chosen := d.chosen()
-	f.sync.basis, f.sync.selection = d.sync.Basis, syncrep.Select(&chosen.info)
+	basis := d.sync.Basis
 	if f.forced {
-		f.sync.basis = syncrep.Forced // without votes, proxies may still be acknowledging writes
+		basis = syncrep.Forced // without votes, proxies may still be acknowledging writes
 	}
+	f.sync.NoteChoice(basis, &chosen.info)
 	c.logSyncChoice(m, d)
 	if chosen.replica != nil {
 		c.selectForPromotion(m, chosen.replica)
 		return
 	}
-	f.sync.restoring, f.sync.restoredAt = true, c.now.Mono
+	f.sync.BeginRestore(c.now.Mono)
 	f.notePromotionSent()
 	c.sendAlone(&m.instance, replication.Addr{})
 }
-
-// detachWaitLimit bounds the wait of detachAndAwaitCatchUp. It covers a replica that is slow under load, and is
-// short compared with the full sync that it prevents.
-const detachWaitLimit = time.Second
 
 // detachAndAwaitCatchUp detaches the other member replicas from the old master, and reports whether the promotion must wait
 // until the chosen one has caught up with them. A replica that is ahead of the new master would need a full sync, and
@@ -237,7 +195,6 @@ const detachWaitLimit = time.Second
 //
 // Rule: SY-20.
 func (c *Core) detachAndAwaitCatchUp(m *master, d *decision, servers []syncrep.Server) bool {
-	a := &m.failover.sync
 	if m.failover.kind.Coordinates() {
 		return false // the master stops its stream itself
 	}
@@ -246,15 +203,12 @@ func (c *Core) detachAndAwaitCatchUp(m *master, d *decision, servers []syncrep.S
 	if len(d.sync.Streaming) == 0 && !d.sync.Trails && !mayStream {
 		return false
 	}
-	if a.detachedAt == 0 {
-		a.detachedAt = c.now.Mono
-	}
 	for _, k := range d.sync.Streaming {
 		if c.mayDetach(d.server(k)) {
 			c.detach(d.server(k), event.LevelNotice, "it cannot get ahead of the new master")
 		}
 	}
-	return c.now.Mono < a.detachedAt+detachWaitLimit
+	return m.failover.sync.AwaitCatchUp(c.now.Mono)
 }
 
 // awaitsSyncReply reports whether a reply is pending that could change the decision: the INFO of a responding master
@@ -263,7 +217,7 @@ func (c *Core) awaitsSyncReply(m *master, servers []syncrep.Server) bool {
 	switch {
 	case servers[0].Info == nil && c.responds(m):
 		return true
-	case m.sync.isDurabilityQueryPending && c.conns[m.sync.durabilityQueryConn] != nil:
+	case m.sync.durability.IsPending && c.conns[LinkID(m.sync.durability.QueriedOn)] != nil:
 		return true
 	}
 	return c.awaitsMembers(m, servers)
@@ -307,7 +261,7 @@ func (c *Core) logSyncChoice(m *master, d *decision) {
 		Master: m.name, Server: c.replicaName(chosen.addr), Members: d.syncMembers(), IsEstimate: d.sync.Estimate, HasAOF: chosen.info.AOFSize != 0,
 		SkippedElection: f.forced, IsWaitOver: !f.manualOptions.force && c.syncWaitIsOver(m),
 	}
-	switch f.sync.basis {
+	switch f.sync.Basis {
 	case syncrep.Forced:
 		risk, line := p.Forced()
 		m.noteRisk(chosen.addr, risk)
@@ -328,29 +282,25 @@ func (c *Core) logSyncChoice(m *master, d *decision) {
 //
 // Rule: SY-6.
 func (c *Core) verifyPromotion(m *master, i *instance) bool {
-	kept := m.failover.sync.selection.Kept(&i.info)
+	kept := m.failover.sync.Selection.Kept(&i.info)
 	if !kept && i.info.Empty {
 		m.sync.emptiedRunID = i.info.RunID // once it is a master, its INFO does not show that it lost its data
 	}
 	return kept
 }
 
-// recordPromotion adopts the record of the new config epoch, with i as its master. The record inherits the required
-// offset, so that members which still have the previous replication ID count in the next failover.
+// recordPromotion adopts the record of the new config epoch, with i as its master.
 //
 // Rule: SY-6.
-func (c *Core) recordPromotion(m *master, i *instance, a syncAttempt) {
-	if a.basis != syncrep.Complete {
-		a.required = -1 // the new master may lack writes, so the previous history must not count as valid
-	}
-	c.adoptRecord(m, m.sync.record.Promoted(uint64(m.configEpoch), &syncrep.Server{Addr: m.sync.recordedAddr(i.addr), Info: &i.info}, a.required))
+func (c *Core) recordPromotion(m *master, i *instance, a syncrep.Attempt) {
+	c.adoptRecord(m, m.sync.record.Promoted(uint64(m.configEpoch), &syncrep.Server{Addr: m.sync.recordedAddr(i.addr), Info: &i.info}, a.Inherited()))
 }
 
 // finishRestore ends an attempt that promoted the configured master itself, once INFO requested after the promotion
 // confirms it. The address stays the same, so only the epoch and the record change.
 func (c *Core) finishRestore(m *master) {
 	a := m.failover.sync
-	isInfoCurrent := m.reportedOnThisConnection() && m.infoSentAt >= a.restoredAt
+	isInfoCurrent := m.reportedOnThisConnection() && m.infoSentAt >= a.RestoredAt
 	if !isInfoCurrent || m.info.Role != replication.Master {
 		return
 	}
@@ -362,42 +312,27 @@ func (c *Core) finishRestore(m *master) {
 	m.election.resetBackoff()
 }
 
-// queryDurability queries the appendfsync settings of the record's master after it has restarted. With appendfsync
-// always, its append-only file has every acknowledged write, so it can remain the master. The server is looked up by
-// address, because it is still monitored as a replica if its promotion was never announced.
+// queryDurability queries the appendfsync settings of the record's master after it has restarted. The server is looked
+// up by address, because it is still monitored as a replica if its promotion was never announced.
 //
 // Rule: SY-10.
 func (c *Core) queryDurability(m *master) {
 	if !m.synchronous() {
 		return
 	}
-	s, member := &m.sync, m.sync.record.Members[0]
+	member := m.sync.record.Members[0]
 	i := m.instanceAt(m.sync.addrOf(member))
 	if i == nil || !i.reportedOnThisConnection() || i.link.isFull() {
 		return
 	}
-	hasRestarted := i.info.RunID != member.RunID
-	hasLoadedAOF := i.info.AOFSize != 0 && !i.info.Loading
-	wasQueried := s.durabilityQueryRunID == i.info.RunID && s.durabilityQueryConn == i.link.cmd.id
-	if !hasRestarted || !hasLoadedAOF || wasQueried {
-		return
+	if m.sync.durability.BeginQuery(member, &i.info, syncrep.Conn(i.link.cmd.id)) {
+		c.sendNow(&i.link.cmd, pending{kind: sendDurability, inst: i}, []string{m.commandName("CONFIG"), "GET", "*appendfsync*"})
 	}
-	s.durabilityQueryRunID, s.durabilityQueryConn, s.isDurabilityQueryPending = i.info.RunID, i.link.cmd.id, true
-	c.sendNow(&i.link.cmd, pending{kind: sendDurability, inst: i}, []string{m.commandName("CONFIG"), "GET", "*appendfsync*"})
 }
 
-// durabilityReply records the queried process as durable if it syncs every write to disk, even during a rewrite.
+// durabilityReply handles the reply to queryDurability, on which a promotion may wait.
 func (c *Core) durabilityReply(i *instance, v resp.Value) {
-	m := i.of
-	if i.link.cmd.id != m.sync.durabilityQueryConn {
-		return // a later query has replaced this one
-	}
-	m.sync.isDurabilityQueryPending = false
-	c.touch(&m.node)
-	settings := reply.FieldsOf(v.Unfold())
-	if settings["appendfsync"] == "always" && settings["no-appendfsync-on-rewrite"] != "yes" {
-		m.sync.durableRunID = m.sync.durabilityQueryRunID
+	if i.of.sync.durability.NoteReply(syncrep.Conn(i.link.cmd.id), v) {
+		c.touch(&i.of.node)
 	}
 }
-
-func (a *syncAttempt) reset() { *a = syncAttempt{} }

@@ -19,7 +19,7 @@ import (
 // This file reports the state of the mode, and decides when it prevents a lease, without which a proxy sends no writes.
 
 // syncSettleTime is how long after a new record the master's INFO may still lack its members.
-const syncSettleTime = 2 * syncRetry
+const syncSettleTime = 2 * syncrep.RetryPause
 
 // syncStatus returns this Sentinel's view of m's synchronous mode.
 //
@@ -76,14 +76,10 @@ func (c *Core) syncRisk(m *master, members diagnose.SyncMembers, listed []status
 
 // enforcingSentinels counts the Sentinels that have the record and no asynchronous lease. The guarantee holds only
 // once they are a majority, because a proxy can then no longer obtain an asynchronous lease.
-func (c *Core) enforcingSentinels(m *master) (n int) {
+func (c *Core) enforcingSentinels(m *master) int {
+	n := m.countPeersThat(func(p *peer) bool { return p.countsAsVoter() && p.sync.Reply.Enforcing })
 	if c.enforcesSync(m) {
 		n++
-	}
-	for _, p := range m.peers {
-		if p.countsAsVoter() && p.sync.reply.Enforcing {
-			n++
-		}
 	}
 	return n
 }
@@ -122,7 +118,7 @@ func (c *Core) withheldLeases(m *master) diagnose.WithheldLeases {
 		w.Peer = c.describeUnsupportedPeer(m)
 	case syncrep.WithheldTooFewReplicas:
 		servers := c.syncServers(m, never)
-		w.Unfit = c.unfitServer(m, func(i *instance) bool { return i.process.fitness.killDenied && c.mayJoin(i) })
+		w.Unfit = c.unfitServer(m, func(i *instance) bool { return i.process.fitness.KillDenied && c.mayJoin(i) })
 		if w.IsMasterAvailable = m.mayKeepMaster(&servers[0]); w.IsMasterAvailable {
 			next := m.sync.record.Propose(w.Wanted, servers, m.sync.forgotten)
 			w.InSync = next.Holders(servers, 0)
@@ -192,8 +188,8 @@ func (d *decision) syncMembers() diagnose.SyncMembers {
 // or the start of SDOWN, so that an ordinary failover logs no false alarm.
 func (c *Core) logSyncStatus(m *master) {
 	isNewRecord := c.now.Mono < m.sync.recordAt+syncSettleTime
-	isNewElection := m.ballot.Unfinished(m.configEpoch) && c.now.Mono < m.ballot.CastAt()+syncRetry
-	isNewOutage := m.sdown && c.now.Mono < m.sdownSince+syncRetry
+	isNewElection := m.ballot.Unfinished(m.configEpoch) && c.now.Mono < m.ballot.CastAt()+syncrep.RetryPause
+	isNewOutage := m.sdown && c.now.Mono < m.sdownSince+syncrep.RetryPause
 	settling := isNewRecord || isNewElection || isNewOutage
 	s := c.syncStatus(m)
 	isWaiting := s.State == status.SyncBlocked || s.State == status.SyncActivating

@@ -49,7 +49,7 @@ func TestDurabilityOfUnannouncedMasterIsQueried(t *testing.T) {
 		{Addr: m.addr, RunID: "former"},
 	}}
 	c.queryDurability(m)
-	require.Equal(t, "restarted", m.sync.durabilityQueryRunID)
+	require.Equal(t, "restarted", m.sync.durability.QueriedRunID)
 }
 
 // The delay before reconnecting to the master depends on the mode.
