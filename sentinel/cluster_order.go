@@ -54,7 +54,7 @@ func (c *Core) sendClusterFailover(m *master, r *replica) bool {
 			c.logCoded(event.LevelNotice, event.Event{Code: event.LogShardFailoverAborted, Master: m.name}, "Failover of '"+m.name+"' aborted: "+d.Because)
 			c.event(event.FailoverAbortNotElected, &m.instance, "")
 			c.endAttempt(m)
-			m.election.pauseBriefly(c.now.Mono)
+			m.election.PauseBriefly(c.now.Mono)
 			return false
 		}
 	}

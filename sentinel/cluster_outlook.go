@@ -110,7 +110,7 @@ func (c *Core) shardOutlook(m *master) cluster.Lookout {
 		}
 	}
 	// Other shards wait for a promising one, which must not last through the long pause after a failed attempt.
-	isBackingOff := m.election.pauseAfterFailure && m.election.pauseUntil > c.now.Mono
+	isBackingOff := m.election.IsBackingOff(c.now.Mono)
 	s := cluster.Lookout{
 		Name: m.name, Master: c.nodeLiveness(at), SilentAt: m.sdownSince - m.shortestSilence(),
 		HeardAt: min(m.link.lastReply, rc.Members.ReplacedAt(m.addr)), // replies of another node at its address do not count

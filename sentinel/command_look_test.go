@@ -46,8 +46,8 @@ func TestLookAnswersAsAStep(t *testing.T) {
 	for _, change := range []func(){
 		func() {},
 		func() { m.replicas[0].info.Announced = false },
-		func() { m.peers[0].opinionDown, m.peers[0].opinionAt = true, r.now.Mono-time.Second },
-		func() { m.peers[1].leader, m.peers[1].leaderEpoch = testID, 7 },
+		func() { m.peers[0].opinion.IsDown, m.peers[0].opinion.RepliedAt = true, r.now.Mono-time.Second },
+		func() { m.peers[1].opinion.Leader, m.peers[1].opinion.LeaderEpoch = testID, 7 },
 		func() { m.options.NotificationScript, m.options.ClientReconfigScript = "/n", "/r" },
 		func() { r.c.announceHostnames = true },
 		func() { r.c.tilt, r.c.tiltAt = true, r.now.Mono },

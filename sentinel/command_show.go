@@ -118,7 +118,7 @@ func (t printer) replica(r *replica) {
 
 func (t printer) peer(p *peer) {
 	row := replies.Peer{Instance: t.commonFields(&p.instance), SinceHello: t.at - p.helloReceivedAt}
-	row.Leader, row.LeaderEpoch = p.voteAt(t.c, t.at)
+	row.Leader, row.LeaderEpoch = p.opinion.ReportedVote(t.at, t.c.params.AskPeriod)
 	row.WriteRow(t.Table)
 }
 
@@ -133,7 +133,7 @@ func (t printer) flags(i *instance) replies.Flags {
 		f.IsPromoted = r.promoted
 		f.IsReconfSent, f.IsReconfInProgress, f.IsReconfDone = r.reconf == reconfSent, r.reconf == reconfInProgress, r.reconf == reconfDone
 	case i.peer != nil:
-		f.ReportsMasterDown = i.peer.reportsDownAt(t.c, t.at)
+		f.ReportsMasterDown = i.peer.opinion.ReportsDown(t.at, t.c.params.AskPeriod)
 	}
 	return f
 }

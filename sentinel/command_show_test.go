@@ -128,12 +128,12 @@ func TestSentinelFields(t *testing.T) {
 	require.Equal(t, "0", v["voted-leader-epoch"])
 
 	p := r.c.byName["m2"].peers[0]
-	p.leader, p.leaderEpoch, p.opinionDown, p.opinionAt = "x", 1<<63+5, true, r.now.Mono
+	p.opinion.Leader, p.opinion.LeaderEpoch, p.opinion.IsDown, p.opinion.RepliedAt = "x", 1<<63+5, true, r.now.Mono
 	_, v = pairs(t, r.ask("sentinel", "sentinels", "m2").Elems[0])
 	require.Equal(t, "sentinel,master_down", v["flags"])
 	require.Equal(t, "x", v["voted-leader"])
 	require.Equal(t, "9223372036854775813", v["voted-leader-epoch"])
-	p.opinionAt -= 5001 * time.Millisecond
+	p.opinion.RepliedAt -= 5001 * time.Millisecond
 	_, v = pairs(t, r.ask("sentinel", "sentinels", "m2").Elems[0])
 	require.Equal(t, "sentinel", v["flags"], "an old answer counts no more")
 	require.Equal(t, "?", v["voted-leader"])

@@ -76,17 +76,17 @@ func TestOpinionQueriesBackOff(t *testing.T) {
 	w := quorumOf3(t)
 	w.loseMaster()
 	p := w.c.masters[0].peers[0]
-	require.Equal(t, 1, p.queriesInFlight)
+	require.Equal(t, 1, p.opinion.QueriesInFlight)
 	w.pass(90 * time.Millisecond)
-	require.Equal(t, 1, p.queriesInFlight, "one is on its way")
+	require.Equal(t, 1, p.opinion.QueriesInFlight, "one is on its way")
 	for _, gap := range []time.Duration{100, 200, 400, 800, 1000, 1000} {
-		sent := p.queriedAt
+		sent := p.opinion.QueriedAt
 		w.pong(26379)
 		w.reply(26379, "SENTINEL", answer(0, "*", 0))
-		for p.queriedAt == sent {
+		for p.opinion.QueriedAt == sent {
 			w.pass(time.Millisecond)
 		}
-		require.InDelta(t, float64(gap*time.Millisecond), float64(p.queriedAt-sent), float64(2*time.Millisecond))
+		require.InDelta(t, float64(gap*time.Millisecond), float64(p.opinion.QueriedAt-sent), float64(2*time.Millisecond))
 	}
 }
 
@@ -103,8 +103,8 @@ func TestOnlyValidOpinionsCount(t *testing.T) {
 		w.pong(26379)
 		w.reply(26379, "SENTINEL", v)
 		require.False(t, p.reportsDown(w.c), "%v", v)
-		require.Empty(t, p.leader)
-		for p.queriesInFlight == 0 {
+		require.Empty(t, p.opinion.Leader)
+		for p.opinion.QueriesInFlight == 0 {
 			w.pong(26379)
 			w.pass(20 * time.Millisecond)
 		}
@@ -139,7 +139,7 @@ func TestPeerQueryPromptsAQueryInReturn(t *testing.T) {
 	w.loseMaster()
 	p := w.c.masters[0].peers[0]
 	w.reply(26379, "SENTINEL", answer(0, "*", 0))
-	require.Zero(t, p.queriesInFlight)
+	require.Zero(t, p.opinion.QueriesInFlight)
 	in := request(99, "SENTINEL", "is-master-down-by-addr", "10.0.0.1", "6379", "0", "*")
 	in.Client = "sentinel-" + p.runID[:8] + "-cmd"
 	require.Equal(t, 1, asks(w.take(w.step(in))))
@@ -201,7 +201,7 @@ func TestAnOpinionIsOfTheAddressAskedAbout(t *testing.T) {
 	was := m.addr
 	w.c.receiveHello(fmt.Appendf(nil, "10.0.0.4,26380,%s,1,mm,%s,7000,1", other.runID, m.replicas[0].addr.IP), nil, false)
 	require.NotEqual(t, was, m.addr)
-	require.Equal(t, p.queriedAt, never)
+	require.Equal(t, p.opinion.QueriedAt, never)
 	require.Equal(t, w.c.now.Mono, m.switched.at)
 	w.reply(26379, "SENTINEL", answer(1, "*", 0))
 	require.False(t, p.reportsDown(w.c), "it spoke of the old address")
@@ -238,7 +238,7 @@ func TestLeadershipIsCheckedAgain(t *testing.T) {
 
 	w, m = lead()
 	for _, p := range m.peers {
-		p.voteReply.sentAt = w.now.Mono - time.Second
+		p.voteReply.SentAt = w.now.Mono - time.Second
 	}
 	require.Equal(t, promotion.Unproven, w.c.checkLeadership(m), "no vote is fresh: they must be requested again first")
 }

@@ -100,9 +100,7 @@ func (c *Core) masterWentDown(m *master) {
 		c.logLine(event.LevelNotice, m.describe(c)+" is SDOWN: "+evidence)
 	}
 	for _, p := range m.peers {
-		p.repliedInOutage, p.disagreements, p.queriedAt = false, 0, never
-		// A failing host is SDOWN before down-after, so an opinion on the previous outage may not have expired yet.
-		p.opinionDown = p.opinionDown && !isHostFailing
+		p.opinion.BeginOutage(isHostFailing)
 	}
 	c.snapshotFollowers(m)
 	c.restoreResetReplicas(m)

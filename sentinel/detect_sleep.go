@@ -74,10 +74,10 @@ func (c *Core) ageObservations(d time.Duration) {
 			c.touch(i)
 		})
 		for _, p := range m.peers {
-			p.opinionAt = backdated(p.opinionAt, d)
+			p.opinion.RepliedAt = backdated(p.opinion.RepliedAt, d)
 			p.ageHello(d)
-			p.voteReply.sentAt = backdated(p.voteReply.sentAt, d)
-			p.queriedAt = never
+			p.voteReply.SentAt = backdated(p.voteReply.SentAt, d)
+			p.opinion.QueryNow()
 		}
 		if s := m.failover.state; (s == stateWaitStart || s == stateSelectSlave) && d > m.timing(c).Limit() {
 			c.abortForExpiredVotes(m)

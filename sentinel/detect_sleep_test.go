@@ -22,8 +22,8 @@ func leading(t *testing.T) (*rig, *master, *peer) {
 	m.link.sdownUsers = 1
 	c.startAttempt(m, attempt.Automatic)
 	c.durableSeq = c.seq
-	p.opinionDown, p.repliedInOutage, p.opinionAt = true, true, r.now.Mono
-	p.voteReply.kind, p.voteReply.sentAt = quorum.VoteGranted, r.now.Mono
+	p.opinion.IsDown, p.opinion.RepliedInOutage, p.opinion.RepliedAt = true, true, r.now.Mono
+	p.voteReply.Kind, p.voteReply.SentAt = quorum.VoteGranted, r.now.Mono
 	m.infoAt = r.now.Mono
 	m.failover.state = stateSelectSlave
 	require.Equal(t, 2, c.freshVotes(m))

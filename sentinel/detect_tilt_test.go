@@ -70,5 +70,5 @@ func TestVotesThatComeTooLate(t *testing.T) {
 	require.Contains(t, events, "# -failover-abort-not-elected master mm 10.0.0.1 6379")
 	require.NotContains(t, events, "# +elected-leader master mm 10.0.0.1 6379")
 	require.Equal(t, stateNone, m.failover.state)
-	require.LessOrEqual(t, m.election.pauseUntil, w.now.Mono+time.Second)
+	require.LessOrEqual(t, m.election.PauseUntil, w.now.Mono+time.Second)
 }

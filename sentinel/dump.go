@@ -53,7 +53,7 @@ func (d dumper) master(m *master) {
 		m.odown, dumptext.Mono(m.odownSince), m.rebooted, dumptext.Mono(m.rebootedAt), dumptext.Mono(m.discovery.Since), dumptext.Mono(m.switched.at), m.switched.by)
 	e := &m.election
 	d.Line(2, "election attempts=%d last=%s lost=%d pause=%s failed=%q start=%s",
-		e.attempts, dumptext.Mono(e.lastAttempt), e.lost, dumptext.Mono(e.pauseUntil), slices.Sorted(maps.Keys(e.failed)), dumptext.Mono(e.startAt))
+		e.Attempts, dumptext.Mono(e.LastAttempt), e.Lost, dumptext.Mono(e.PauseUntil), slices.Sorted(maps.Keys(e.Failed)), dumptext.Mono(e.startAt))
 	f := &m.failover
 	if f.state != stateNone {
 		promoted := ""
@@ -74,9 +74,9 @@ func (d dumper) master(m *master) {
 	for _, p := range peers {
 		d.Line(2, "peer %q %s heard=%s says=%s:%d/%d down=%t,%t answered=%s vote=%q/%d",
 			p.runID, dumptext.Addr(p.addr), dumptext.Mono(p.helloReceivedAt), p.announcedConfig.addr.Host, p.announcedConfig.addr.Port, p.announcedConfig.epoch,
-			p.opinionDown, p.repliedInOutage, dumptext.Mono(p.opinionAt), p.leader, p.leaderEpoch)
+			p.opinion.IsDown, p.opinion.RepliedInOutage, dumptext.Mono(p.opinion.RepliedAt), p.opinion.Leader, p.opinion.LeaderEpoch)
 		d.Line(3, "vouched=%t", p.isEstablished)
-		d.Line(3, "asks busy=%d step=%d at=%s theirs=%s reply=%s since=%s", p.queriesInFlight, p.disagreements, dumptext.Mono(p.queriedAt), dumptext.Mono(p.queryReceivedAt), p.voteReply.kind, dumptext.Mono(p.voteReply.oldestRequestAt))
+		d.Line(3, "asks busy=%d step=%d at=%s theirs=%s reply=%s since=%s", p.opinion.QueriesInFlight, p.opinion.Disagreements, dumptext.Mono(p.opinion.QueriedAt), dumptext.Mono(p.queryReceivedAt), p.voteReply.Kind, dumptext.Mono(p.voteReply.OldestRequestAt))
 		d.instance(3, &p.instance)
 	}
 }

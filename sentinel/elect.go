@@ -10,33 +10,16 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/attempt"
+	"gosentinel/sentinel/internal/voting"
 )
 
-// election is what a Sentinel remembers between its attempts to lead a
-// failover of one master.
-//
-// Rule: election.md section 2.
+// election is the state of this Sentinel's elections for one master.
 type election struct {
-	attempts            int                   // started in this outage
-	lastAttempt         time.Duration         // the start of the latest attempt; never = none
-	hasNoProspect       bool                  // no server could be promoted at the last evaluation
-	prospectChangedAt   time.Duration         // when that last changed; never = it has not
-	hurried             int                   // consecutive attempts that closely followed the previous one
-	lost                int                   // consecutive lost elections, which lengthen the backoff
-	expired             int                   // elections that timed out in this outage
-	pauseUntil          time.Duration         // no attempt starts before this time; never = no pause
-	votedForOther       bool                  // another candidate has had a vote since the last switch
-	pauseAfterFailure   bool                  // the pause follows a failed attempt, not a lost election
-	loggedPauseUntil    time.Duration         // the pauseUntil that was last logged
-	shortened           int                   // how often a newly eligible server has shortened a pause
-	hadEnoughReplicas   bool                  // min-good-replicas was met at the last evaluation
-	wasMasterRestorable bool                  // the master itself was the server to promote at the last evaluation
-	recoveryAborts      int                   // attempts aborted since recoveryAbortsSince because the master recovered
-	recoveryAbortsSince time.Duration         // the first of those aborts; never = none
-	withheldAt          time.Duration         // when the vote lock last refused a gosentinel peer; 0 = never
-	failed              map[quorum.RunID]bool // candidates whose attempt failed; they rank last
-	startAt             time.Duration         // the planned start of the next attempt; farAway = none
-	awaitsVoteRequests  bool                  // the master is in Core.awaitingVoteRequests
+	voting.History
+	votedForOther      bool          // another candidate has had a vote since the last switch
+	withheldAt         time.Duration // when the vote lock last refused a gosentinel peer; 0 = never
+	startAt            time.Duration // the planned start of the next attempt; farAway = none
+	awaitsVoteRequests bool          // the master is in Core.awaitingVoteRequests
 }
 
 // candidacy is the part of a failover that its election records.
@@ -45,37 +28,7 @@ type candidacy struct {
 	voters  int // the most voters known at any time during the attempt
 }
 
-func (e *election) reset() {
-	*e = election{lastAttempt: never, pauseUntil: never, loggedPauseUntil: never, startAt: farAway, prospectChangedAt: never, recoveryAbortsSince: never}
-}
-
-// resetBackoff clears the attempt counters and the pause, so that the next outage starts without a backoff.
-func (e *election) resetBackoff() {
-	e.attempts, e.lost, e.expired, e.pauseUntil, e.pauseAfterFailure = 0, 0, 0, never, false
-}
-
-// noteRecovery counts an attempt that was aborted because the master responded again. Such aborts are limited per
-// period, so that a flapping master is failed over eventually.
-func (c *Core) noteRecovery(m *master) {
-	e := &m.election
-	if c.now.Mono > e.recoveryAbortsSince+m.timing(c).AttemptGap() {
-		e.recoveryAborts, e.recoveryAbortsSince = 0, c.now.Mono
-	}
-	e.recoveryAborts++
-	e.resetBackoff()
-}
-
-// pauseBriefly delays the next election without the backoff that follows a failed attempt.
-func (e *election) pauseBriefly(until time.Duration) {
-	e.pauseUntil, e.pauseAfterFailure = until, false
-}
-
-func (e *election) noteWon() { e.lost = 0 }
-
-func (e *election) noteLost() { e.lost++ }
-
-// forgetCandidate discards the failed attempts of a peer that is removed.
-func (e *election) forgetCandidate(id quorum.RunID) { delete(e.failed, id) }
+func (e *election) reset() { *e = election{History: voting.NewHistory(), startAt: farAway} }
 
 // notePeerVote records that a peer has voted for another Sentinel while m is down. A replica that then becomes a
 // master may have been promoted by that Sentinel, and is preferred because it may already accept writes.
@@ -92,14 +45,9 @@ func (c *Core) notePeerVote(m *master, leader quorum.RunID, epoch quorum.Epoch) 
 //
 // Rule: E-11, E-58.
 func (c *Core) markFailed(m *master, id quorum.RunID) {
-	if id != c.self() && m.findPeer(string(id)) == nil {
-		return
+	if id == c.self() || m.findPeer(string(id)) != nil {
+		m.election.MarkFailed(id)
 	}
-	e := &m.election
-	if e.failed == nil {
-		e.failed = map[quorum.RunID]bool{}
-	}
-	e.failed[id] = true
 }
 
 // self returns this Sentinel's run ID as a candidate.
@@ -173,11 +121,10 @@ func (m *master) hasRedisSentinelPeer() bool {
 // Rule: B-701.
 func (c *Core) logPause(m *master) {
 	e := &m.election
-	if !e.pauseAfterFailure || e.pauseUntil <= c.now.Mono || e.loggedPauseUntil == e.pauseUntil {
+	if !e.MarkPauseLogged(c.now.Mono) {
 		return
 	}
-	e.loggedPauseUntil = e.pauseUntil
-	until := time.UnixMilli(c.now.Wall + (e.pauseUntil - c.now.Mono).Milliseconds()).In(time.FixedZone("", c.now.Zone))
+	until := time.UnixMilli(c.now.Wall + (e.PauseUntil - c.now.Mono).Milliseconds()).In(time.FixedZone("", c.now.Zone))
 	c.logLine(event.LevelNotice, "Next failover delay: I will not start a failover before "+until.Format(time.ANSIC))
 }
 
@@ -201,10 +148,8 @@ func (c *Core) rank(m *master) int {
 	return rank
 }
 
-// higherRankedPeers returns the peers that start an election before this Sentinel. Sentinels whose last attempt failed go after
-// all others, so that one that cannot succeed does not block the rest. Within each group, the lower run ID goes first.
+// higherRankedPeers returns the peers that start an election before this Sentinel.
 func (c *Core) higherRankedPeers(m *master) iter.Seq[*peer] {
-	selfFailed := m.election.failed[c.self()]
 	return func(yield func(*peer) bool) {
 		for _, p := range m.peers {
 			if !p.link.isGosentinel || p.isDisplaced() {
@@ -213,11 +158,7 @@ func (c *Core) higherRankedPeers(m *master) iter.Seq[*peer] {
 			if !c.isResponsivePeer(p) || p.reportsUp(c) || p.timedOutWithMaster() {
 				continue // it is unlikely to start an election, so waiting for it would only lose time
 			}
-			first := p.runID < c.myID
-			if failed := m.election.failed[quorum.RunID(p.runID)]; failed != selfFailed {
-				first = selfFailed
-			}
-			if first && !yield(p) {
+			if m.election.RanksBefore(quorum.RunID(p.runID), c.self()) && !yield(p) {
 				return
 			}
 		}
@@ -254,7 +195,6 @@ func (c *Core) slot(m *master) time.Duration {
 //
 // Rule: E-15, B-701.
 func (c *Core) startAttempt(m *master, kind attempt.Kind) {
-	e := &m.election
 	invariant.That(m.failover.state == stateNone, "B-701", "starting a failover of %s while another is in state %s", m.name, m.failover.state)
 	invariant.That(kind.IsManual() || !c.tilt && !c.disk.Blocking, "E-10", "starting a failover of %s during TILT or a stalled disk write", m.name)
 	c.endRepointing(m)
@@ -263,13 +203,7 @@ func (c *Core) startAttempt(m *master, kind attempt.Kind) {
 	epoch := c.advanceEpoch(m)
 	invariant.That(epoch > m.configEpoch, "E-60", "starting a failover of %s in epoch %d, but its config epoch is %d", m.name, epoch, m.configEpoch)
 	c.markMasterChanged(m)
-	e.attempts++
-	if quorum.Hurried(c.now.Mono-e.lastAttempt, e.hurried) {
-		e.hurried++
-	} else {
-		e.hurried = 0
-	}
-	e.lastAttempt = c.now.Mono
+	m.election.NoteAttempt(c.now.Mono)
 	// Without an SDOWN, as in a manual failover, the last snapshot is from an earlier outage.
 	if !m.sdown {
 		c.snapshotFollowers(m)
@@ -327,14 +261,7 @@ func (c *Core) ownVoteCounts(m *master) bool {
 func (c *Core) voteStates(m *master) []quorum.Voter {
 	voters := make([]quorum.Voter, 0, len(m.peers))
 	for _, p := range m.peers {
-		v := quorum.Voter{Reply: p.voteReply.kind, Connected: p.connected() && !p.isDisplaced()}
-		if p.voteReply.oldestRequestAt != never {
-			v.Silence = c.now.Mono - p.voteReply.oldestRequestAt
-		}
-		if p.voteReply.kind == quorum.VoteWithheld {
-			v.WithheldFor = c.now.Mono - p.voteReply.withheldSince
-		}
-		voters = append(voters, v)
+		voters = append(voters, p.voteReply.Voter(c.now.Mono, p.connected() && !p.isDisplaced()))
 	}
 	return voters
 }
@@ -361,7 +288,7 @@ func (m *master) votesNeeded() int {
 //
 // Rule: E-31.
 func (m *master) votesGranted() int {
-	return 1 + m.countPeersThat(func(p *peer) bool { return p.voteReply.kind == quorum.VoteGranted })
+	return 1 + m.countPeersThat(func(p *peer) bool { return p.voteReply.Kind == quorum.VoteGranted })
 }
 
 // voteGrace returns how long a peer may leave a vote request unanswered in a contested election before its vote is written
@@ -371,7 +298,7 @@ func (c *Core) voteGrace(m *master) time.Duration {
 	for _, p := range m.peers {
 		slowestRTT = max(slowestRTT, p.link.rtt)
 	}
-	return quorum.Grace(slowestRTT, m.election.lost)
+	return quorum.Grace(slowestRTT, m.election.Lost)
 }
 
 // countVotes ends the election as soon as it is won, lost or expired. In an automatic failover, a majority that is
@@ -399,8 +326,8 @@ func (c *Core) countVotes(m *master) {
 	case over:
 		c.counts.ElectionsExpired++
 		c.event(event.FailoverAbortNotElected, &m.instance, "")
-		c.endFailedAttempt(m, m.timing(c).ExpiredPause(m.election.expired, m.hasRedisSentinelPeer()))
-		m.election.expired++
+		c.endFailedAttempt(m, m.timing(c).ExpiredPause(m.election.Expired, m.hasRedisSentinelPeer()))
+		m.election.NoteExpired()
 	}
 }
 
@@ -415,12 +342,7 @@ func (c *Core) countDue(m *master) time.Duration {
 	due := c.earliestFuture(c.electionEnd(m), c.leasedUntil(m))
 	grace := c.voteGrace(m)
 	for _, p := range m.peers {
-		switch v := &p.voteReply; {
-		case v.kind == quorum.NoReply && v.oldestRequestAt != never:
-			due = min(due, c.earliestFuture(v.oldestRequestAt+grace+1))
-		case v.kind == quorum.VoteWithheld:
-			due = min(due, c.earliestFuture(v.withheldSince+quorum.WithheldMax+1))
-		}
+		due = min(due, c.earliestFuture(p.voteReply.WriteOffAt(grace)))
 	}
 	if m.failover.kind.IsManual() {
 		due = min(due, c.manualDue(m))
@@ -434,14 +356,12 @@ func (c *Core) countDue(m *master) time.Duration {
 func (c *Core) endLostElection(m *master) {
 	invariant.That(m.failover.state == stateWaitStart, "E-37", "lost an election for %s in state %s", m.name, m.failover.state)
 	c.counts.ElectionsLost++
-	isWithheld := slices.ContainsFunc(m.peers, func(p *peer) bool { return p.voteReply.kind == quorum.VoteWithheld })
+	isWithheld := slices.ContainsFunc(m.peers, func(p *peer) bool { return p.voteReply.Kind == quorum.VoteWithheld })
 	c.event(event.FailoverAbortNotElected, &m.instance, "")
 	c.endAttempt(m)
 	e := &m.election
-	e.lost++
-	// This pause is too short to be logged or shortened.
-	e.pauseAfterFailure = false
-	e.pauseUntil = c.now.Mono + m.timing(c).BackOff(e.lost, c.slot(m), isWithheld, c.rng.Duration)
+	e.NoteLost()
+	e.PauseBriefly(c.now.Mono + m.timing(c).BackOff(e.Lost, c.slot(m), isWithheld, c.rng.Duration))
 }
 
 // endFailedAttempt ends an attempt that timed out or could not promote a server. This Sentinel then pauses and ranks
@@ -450,7 +370,6 @@ func (c *Core) endLostElection(m *master) {
 // Rule: E-58, B-702.
 func (c *Core) endFailedAttempt(m *master, pause time.Duration) {
 	c.endAttempt(m)
-	e := &m.election
 	c.markFailed(m, c.self())
 	if m.shard != nil {
 		pause = min(pause, c.shardRetryPause(m.shard.of))
@@ -459,37 +378,30 @@ func (c *Core) endFailedAttempt(m *master, pause time.Duration) {
 		pause = min(pause, syncrep.RetryPause)
 		m.sync.change.Postpone(c.now.Mono)
 	}
-	e.pauseUntil, e.pauseAfterFailure = c.now.Mono+pause, true
+	m.election.BackOff(c.now.Mono + pause)
 	// This is the baseline for shortenPause. The servers that are eligible now did not help, so only a change counts.
-	d := c.decision(m)
-	for k, r := range m.replicas {
-		r.wasEligible = d.eligible(k)
-	}
-	e.hadEnoughReplicas, e.wasMasterRestorable = c.hasEnoughGoodReplicas(m), d.chosen() == &m.instance
+	c.observeEligibility(m)
 }
 
-// shortenPause ends the pause after a failed attempt early if a retry may now succeed: a server has become eligible,
-// or min-good-replicas is newly met. The remaining pause doubles each time, so that a flapping replica cannot cause a
-// stream of elections.
+// shortenPause ends the pause after a failed attempt early if a retry may now succeed.
 //
 // Rule: E-58.
 func (c *Core) shortenPause(m *master) {
-	e := &m.election
-	if !e.pauseAfterFailure || e.pauseUntil <= c.now.Mono {
-		return
+	if m.election.IsBackingOff(c.now.Mono) && c.observeEligibility(m) {
+		m.election.ShortenPause(c.now.Mono)
 	}
+}
+
+// observeEligibility records which servers can be promoted. It reports whether one has become eligible, or
+// min-good-replicas is newly met, since the last call.
+func (c *Core) observeEligibility(m *master) (hasImproved bool) {
 	enough, d := c.hasEnoughGoodReplicas(m), c.decision(m)
-	restorable := d.chosen() == &m.instance
-	hasImproved := enough && !e.hadEnoughReplicas || restorable && !e.wasMasterRestorable
-	e.hadEnoughReplicas, e.wasMasterRestorable = enough, restorable
+	hasImproved = m.election.ObserveGroup(enough, d.chosen() == &m.instance)
 	// The loop updates every replica, so that each change shortens the pause only once.
 	for k, r := range m.replicas {
 		isEligible := d.eligible(k)
 		hasImproved = hasImproved || isEligible && !r.wasEligible
 		r.wasEligible = isEligible
 	}
-	if hasImproved {
-		e.pauseUntil = min(e.pauseUntil, c.now.Mono+time.Second<<min(e.shortened, 10))
-		e.shortened++
-	}
+	return hasImproved
 }

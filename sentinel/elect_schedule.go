@@ -7,7 +7,7 @@ import (
 )
 
 // This file collects the facts from which quorum.Candidacy schedules an election. Only planElection
-// and recordProgress change anything, so that explanations can use the same facts.
+// and noteProgress change anything, so that explanations can use the same facts.
 
 // planElection returns when this Sentinel starts an election for m, or farAway. If only an event can end the wait, it
 // registers m to be woken by that event.
@@ -44,7 +44,7 @@ func (c *Core) schedule(m *master) quorum.Schedule {
 	return facts.Schedule()
 }
 
-// recordProgress updates the state that the schedule depends on: it shortens the pause, marks a candidate whose vote
+// noteProgress updates the state that the schedule depends on: it shortens the pause, marks a candidate whose vote
 // lock has ended without a result as failed, and records when the prospect changed.
 //
 // Rule: E-11, E-58.
@@ -55,10 +55,7 @@ func (c *Core) noteProgress(m *master, prospect quorum.Prospect) {
 	if lockEnd != never && lockEnd <= c.now.Mono && m.ballot.Vote != "" {
 		c.markFailed(m, m.ballot.Vote)
 	}
-	e, hopeless := &m.election, prospect != quorum.CanSucceed
-	if hopeless != e.hasNoProspect {
-		e.hasNoProspect, e.prospectChangedAt = hopeless, c.now.Mono
-	}
+	m.election.NoteProspect(c.now.Mono, prospect)
 }
 
 // electionNeed is the part of a quorum.Candidacy that the state of the servers determines.
@@ -150,10 +147,10 @@ func (c *Core) electionFacts(m *master, need electionNeed) quorum.Candidacy {
 		VotedAt: m.ballot.CastAt(), VoteOpen: voteOpen, LockedUntil: c.voteLockEnd(m), WithheldAt: e.withheldAt,
 		VotedForRedisSentinel: voteOpen && candidate != nil && !candidate.link.isGosentinel,
 
-		Attempts: e.attempts, LastAttempt: e.lastAttempt, Hurried: e.hurried, PauseUntil: e.pauseUntil, PauseAfterFailure: e.pauseAfterFailure,
+		Attempts: e.Attempts, LastAttempt: e.LastAttempt, Hurried: e.Hurried, PauseUntil: e.PauseUntil, PauseAfterFailure: e.PauseAfterFailure,
 		InMinority: c.possibleVotes(m, hasProxies) < quorum.Need(m.voters(), m.options.Quorum), HasProxies: hasProxies,
 
-		Prospect: need.prospect, ProspectSince: e.prospectChangedAt, BestCopyDeadline: need.bestCopyDeadline,
+		Prospect: need.prospect, ProspectSince: e.ProspectChangedAt, BestCopyDeadline: need.bestCopyDeadline,
 		Voters: m.voters(), SlowDisk: c.slowDisk, Slot: c.slot(m), PeersAudible: never, PeersBusy: m.peersBusy(),
 	}
 	if m.hasRedisSentinelPeer() {
@@ -177,5 +174,5 @@ func (c *Core) possibleVotes(m *master, hasProxies bool) int {
 	if !hasProxies || !m.sdown {
 		return c.usableSentinels(m)
 	}
-	return 1 + m.countPeersThat(func(p *peer) bool { return p.canVote() && (p.repliedInOutage || p.reportsDown(c)) })
+	return 1 + m.countPeersThat(func(p *peer) bool { return p.canVote() && (p.opinion.RepliedInOutage || p.reportsDown(c)) })
 }

@@ -130,7 +130,7 @@ func (c *Core) selfLocked(m *master) bool {
 func (c *Core) freshVotes(m *master) int {
 	timing := m.timing(c)
 	votes := m.countPeersThat(func(p *peer) bool {
-		return p.voteReply.kind == quorum.VoteGranted && c.now.Mono-p.voteReply.sentAt <= timing.Lease(p.link.rtt)
+		return p.voteReply.Kind == quorum.VoteGranted && c.now.Mono-p.voteReply.SentAt <= timing.Lease(p.link.rtt)
 	})
 	if m.ballot.Vote == c.self() && m.ballot.Epoch == m.failover.epoch {
 		votes++

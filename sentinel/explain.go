@@ -134,11 +134,11 @@ func (e explainer) peerStates() (states []diagnose.PeerState) {
 		s := diagnose.PeerState{
 			Name:      diagnose.PeerLabel(e.c.replicaName(p.addr), p.runID, isUpstream),
 			HasNoVote: p.isDisplaced(), IsConnected: p.connected(), IsDown: p.sdown, DownFor: e.c.now.Mono - p.sdownSince,
-			ReportsDown: p.reportsDown(e.c), ReportedDown: p.opinionDown, HasRepliedSinceSDown: p.repliedInOutage,
-			Vote: p.voteReply.kind.String(), HasGranted: p.voteReply.kind == quorum.VoteGranted,
+			ReportsDown: p.reportsDown(e.c), ReportedDown: p.opinion.IsDown, HasRepliedSinceSDown: p.opinion.RepliedInOutage,
+			Vote: p.voteReply.Kind.String(), HasGranted: p.voteReply.Kind == quorum.VoteGranted,
 		}
-		if p.hasReplied {
-			s.LastReplyAgo = e.ago(p.opinionAt)
+		if p.opinion.HasReplied {
+			s.LastReplyAgo = e.ago(p.opinion.RepliedAt)
 		}
 		states = append(states, s)
 	}

@@ -20,7 +20,7 @@ func (e explainer) pendingElection() []status.Reason {
 	p := diagnose.PendingElection{
 		IsTilted: c.tilt, Start: c.electionStart(m), Rank: c.rank(m), Penalty: schedule.Penalty, Slot: c.slot(m),
 		Policy: c.heldBy(m), IsDiskFailing: c.disk.Failing, VotedFor: c.candidateName(m, m.ballot.Vote),
-		Attempts: m.election.attempts, Lost: m.election.lost, Queued: len(c.admission.queue),
+		Attempts: m.election.Attempts, Lost: m.election.Lost, Queued: len(c.admission.queue),
 	}
 	_, p.WhyDiscovering = c.takeCensus(m)
 	for _, hold := range schedule.Holds {
@@ -28,7 +28,7 @@ func (e explainer) pendingElection() []status.Reason {
 			p.Holds = append(p.Holds, diagnose.ActiveHold{Name: hold.Name, Left: left, IsIndefinite: hold.Until >= farAway})
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(m.election.failed)) {
+	for _, id := range slices.Sorted(maps.Keys(m.election.Failed)) {
 		p.Failed = append(p.Failed, c.candidateName(m, id))
 	}
 	return []status.Reason{p.Reason()}

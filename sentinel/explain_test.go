@@ -81,7 +81,7 @@ func TestVerdicts(t *testing.T) {
 		}},
 		{status.VerdictPaused, "ODOWN for 2.00 s; the last attempt failed; retrying in 4.00 s", func(c *Core, m *master) {
 			good(c, m)
-			m.election.attempts, m.election.pauseUntil = 1, c.now.Mono+4*time.Second
+			m.election.Attempts, m.election.PauseUntil = 1, c.now.Mono+4*time.Second
 		}},
 		{status.VerdictWaitingTurn, "ODOWN for 2.00 s; this Sentinel starts an election in 50 ms, delayed by 0 ranks", func(c *Core, m *master) {
 			good(c, m)
@@ -142,8 +142,8 @@ func TestExplainHolds(t *testing.T) {
 	r.step(Persisted{Seq: r.c.seq})
 	m := r.c.byName["mm"]
 	m.odown, m.election.startAt = true, farAway
-	m.election.hasNoProspect, r.c.votingSuspended.Until = true, r.now.Mono+3*time.Second
-	m.election.lastAttempt, m.election.hurried = r.now.Mono, 3
+	m.election.HasNoProspect, r.c.votingSuspended.Until = true, r.now.Mono+3*time.Second
+	m.election.LastAttempt, m.election.Hurried = r.now.Mono, 3
 	x, _ := r.c.Explanation("mm")
 	text := x.Text()
 	for _, want := range []string{

@@ -74,8 +74,8 @@ func (c *Core) outageFacts(m *master) *diagnose.Outage {
 	if b := &m.ballot; b.Unfinished(m.configEpoch) && b.Vote != c.self() {
 		o.VoteLockLeft, o.VotedFor, o.VoteEpoch = max(b.LockEnd(c.voteStanding(m)), now)-now, c.candidateName(m, b.Vote), b.Epoch
 	}
-	if m.election.attempts > 0 {
-		o.RetryIn = max(m.election.pauseUntil, now) - now
+	if m.election.Attempts > 0 {
+		o.RetryIn = max(m.election.PauseUntil, now) - now
 	}
 	return o
 }

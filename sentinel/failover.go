@@ -185,7 +185,7 @@ func (c *Core) becomeLeader(m *master) {
 	invariant.That(c.ownVoteCounts(m), "S-3", "leader in epoch %d before its own vote is on disk", f.epoch)
 	invariant.That(f.forced || m.votesGranted() >= m.votesNeeded(), "S-4", "leader in epoch %d with %d of the %d votes needed", f.epoch, m.votesGranted(), m.votesNeeded())
 	// Each lost election lengthens the wait for unresponsive voters. A win resets it.
-	m.election.noteWon()
+	m.election.NoteWon()
 	f.electedAt = c.now.Mono
 	c.counts.ElectionsWon++
 	c.event(event.ElectedLeader, &m.instance, "")
@@ -214,7 +214,7 @@ func (c *Core) becomeLeader(m *master) {
 // Rule: E-34, E-42, E-60, E-64.
 func (c *Core) checkLeadership(m *master) promotion.Leadership {
 	f := &m.failover
-	lost := m.countPeersThat(func(p *peer) bool { return p.voteReply.kind == quorum.VoteForOther })
+	lost := m.countPeersThat(func(p *peer) bool { return p.voteReply.Kind == quorum.VoteForOther })
 	return promotion.Mandate{
 		IsOutdated:     f.epoch <= m.configEpoch,
 		IsDiskStalled:  c.disk.Stalled,
@@ -251,7 +251,7 @@ func (c *Core) confirmLeadOrAbort(m *master) bool {
 		c.event(event.FailoverAbortNotElected, &m.instance, "")
 		c.endAttempt(m)
 		// Losing to another leader is not a failure, so it causes no backoff and does not lower this Sentinel's rank.
-		m.election.pauseBriefly(c.now.Mono)
+		m.election.PauseBriefly(c.now.Mono)
 	case promotion.Expired:
 		c.abortForExpiredVotes(m)
 	}
@@ -266,7 +266,7 @@ func (c *Core) abortForExpiredVotes(m *master) {
 	c.event(event.FailoverAbortNotElected, &m.instance, "")
 	c.endAttempt(m)
 	c.markFailed(m, c.self())
-	m.election.pauseBriefly(c.now.Mono + time.Second)
+	m.election.PauseBriefly(c.now.Mono + time.Second)
 }
 
 // maxRecoveryAborts is how many attempts a recovery of the master may abort within two failover timeouts. Without a limit, a
@@ -299,7 +299,7 @@ func (c *Core) mustAbortForRecovery(m *master) bool {
 	if m.synchronous() && m.unreachableAfter > 0 {
 		return false
 	}
-	return e.recoveryAborts < maxRecoveryAborts || c.now.Mono > e.recoveryAbortsSince+m.timing(c).AttemptGap()
+	return e.Recoveries(c.now.Mono, m.timing(c).AttemptGap()) < maxRecoveryAborts
 }
 
 // abortForRecovery aborts an attempt because its master has recovered. That is not a failure, so the next outage starts without
@@ -315,7 +315,7 @@ func (c *Core) abortForRecovery(m *master) {
 	c.withdrawPromotions(m)
 	c.endAttempt(m)
 	// This counts toward maxRecoveryAborts.
-	c.noteRecovery(m)
+	m.election.NoteRecovery(c.now.Mono, m.timing(c).AttemptGap())
 }
 
 // selectForPromotion selects r for promotion. sendPromotion follows in the same step.

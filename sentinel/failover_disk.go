@@ -98,7 +98,7 @@ func (c *Core) diskSwitchoverRank(m *master) (rank int) {
 // lower ID. Only that peer tries another epoch. If both did, they would split each one.
 func (c *Core) yieldsToRival(m *master) bool {
 	return m.failover.manualOptions.isOwn() && slices.ContainsFunc(m.peers, func(p *peer) bool {
-		isRival := p.leader == quorum.RunID(p.runID) && p.leaderEpoch >= m.failover.epoch
+		isRival := p.opinion.Leader == quorum.RunID(p.runID) && p.opinion.LeaderEpoch >= m.failover.epoch
 		return isRival && p.runID < c.myID
 	})
 }

@@ -229,7 +229,7 @@ func (c *Core) endStuckSwitchover(m *master) bool {
 	c.unpause(&m.instance) // a Valkey leader that died has paused it for failover-timeout (G-37)
 	c.event(event.FailoverAbortSlaveTimeout, &m.instance, "")
 	c.endAttempt(m)
-	m.election.pauseBriefly(c.now.Mono + time.Second)
+	m.election.PauseBriefly(c.now.Mono + time.Second)
 	return true
 }
 
@@ -254,13 +254,13 @@ func (c *Core) selectSuccessor(m *master) {
 	c.event(event.FailoverAbortNoGoodSlave, &m.instance, "")
 	c.endAttempt(m)
 	// No promotion has failed, so the pause is one second instead of two failover timeouts (E-82).
-	m.election.pauseBriefly(c.now.Mono + time.Second)
+	m.election.PauseBriefly(c.now.Mono + time.Second)
 }
 
 // confirmReinstated ends the outage when a master that was promoted again reports that role.
 func (m *master) confirmReinstated() {
 	if m.reinstated {
 		m.reinstated = false
-		m.election.resetBackoff()
+		m.election.ResetBackoff()
 	}
 }

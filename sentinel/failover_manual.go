@@ -69,7 +69,7 @@ func (c *Core) decideManualElection(m *master) {
 	// the same epoch after a crash (S-2).
 	case !c.ownVoteCounts(m):
 	case !awaitsReply || c.now.Mono >= c.manualVoteDeadline(m):
-		m.election.noteLost()
+		m.election.NoteLost()
 		switch {
 		case f.kind.Coordinates():
 			c.abortUnelected(m, "", "Coordinated failover of '"+m.name+"' aborted: not enough votes")
@@ -124,11 +124,11 @@ func (c *Core) abortUnelected(m *master, code event.LogCode, why string) {
 // alive has not replied.
 func (c *Core) summarizeVoteReplies(m *master) (isWithheld, isEpochTaken, awaitsReply bool) {
 	for _, p := range m.peers {
-		switch p.voteReply.kind {
+		switch p.voteReply.Kind {
 		case quorum.VoteWithheld:
-			isWithheld = isWithheld || c.now.Mono-p.voteReply.withheldSince <= maxRivalWait
+			isWithheld = isWithheld || c.now.Mono-p.voteReply.WithheldSince <= maxRivalWait
 		case quorum.VoteForOther, quorum.VoteRefused:
-			isEpochTaken = isEpochTaken || p.leaderEpoch >= m.failover.epoch
+			isEpochTaken = isEpochTaken || p.opinion.LeaderEpoch >= m.failover.epoch
 			isWithheld = isWithheld || p.refusedOutdatedRecord()
 		case quorum.NoReply:
 			// A connection that has just broken does not prove that the peer is down. It may be voting for a rival in
@@ -146,8 +146,8 @@ func (c *Core) summarizeVoteReplies(m *master) (isWithheld, isEpochTaken, awaits
 // Rule: E-62, SY-7.
 func (p *peer) refusedOutdatedRecord() bool {
 	m, reply := p.of, &p.voteReply
-	refused := m.failover.kind.IsManual() && reply.kind == quorum.VoteRefused
-	return refused && m.synchronous() && reply.sentAt < m.sync.recordAt
+	refused := m.failover.kind.IsManual() && reply.Kind == quorum.VoteRefused
+	return refused && m.synchronous() && reply.SentAt < m.sync.recordAt
 }
 
 // nextManualEpoch restarts the election in an epoch above all known ones, because each Sentinel votes only once per
@@ -195,7 +195,7 @@ func (c *Core) manualVoteDeadline(m *master) time.Duration {
 	}
 	// Voters with slow disks would otherwise abort every repeat of a request that needs their votes.
 	needsVotes := isNeverForced || f.manualOptions.protectsLeases(m)
-	if needsVotes && m.election.lost > 0 {
+	if needsVotes && m.election.Lost > 0 {
 		wait = max(wait, m.timing(c).Limit())
 	}
 	return f.startedAt + wait

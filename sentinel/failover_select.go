@@ -298,7 +298,7 @@ func (c *Core) selectEnd(m *master) time.Duration {
 	f := &m.failover
 	end := max(f.stateSince, f.catchUp.ProgressAt) + selectionTimeout
 	// An earlier attempt in this outage may have failed only because the servers reply slowly.
-	if m.sdown && m.election.failed[c.self()] {
+	if m.sdown && m.election.Failed[c.self()] {
 		end += selectionTimeout
 	}
 	// With a short failover-timeout, the voters' locks end first. Each new leader would then restart the wait,

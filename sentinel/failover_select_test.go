@@ -90,9 +90,9 @@ func TestDemotionNeedsNewerInfoFromTheMaster(t *testing.T) {
 func TestReinstatedMasterEndsTheElectionPause(t *testing.T) {
 	c, m := masterWithOneReplica(t)
 	m.reinstated = true
-	m.election.pauseUntil = c.now.Mono + time.Minute
+	m.election.PauseUntil = c.now.Mono + time.Minute
 	c.recordRoleChange(&m.instance, replication.Master)
-	require.Equal(t, never, m.election.pauseUntil)
+	require.Equal(t, never, m.election.PauseUntil)
 }
 
 // Rule: SY-8.

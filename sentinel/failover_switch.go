@@ -60,7 +60,7 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 	}
 	for _, p := range m.peers { // their reports were about the old address (S-4)
 		p.forgetAgreement()
-		p.peerOpinion.reset()
+		p.opinion.Reset()
 	}
 	for _, r := range replicas {
 		if !r.addr.Same(addr) {

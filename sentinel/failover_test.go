@@ -382,7 +382,7 @@ func TestRecoveredMasterIsSpared(t *testing.T) {
 	elected := func(f failover) failoverState {
 		f.epoch, f.startedAt, f.stateSince, f.electedAt = 1, r.now.Mono, r.now.Mono, r.now.Mono
 		m.failover = f
-		m.election.attempts, m.election.lost = 1, 1
+		m.election.Attempts, m.election.Lost = 1, 1
 		r.c.stepFailover(m)
 		return m.failover.state
 	}
@@ -393,8 +393,8 @@ func TestRecoveredMasterIsSpared(t *testing.T) {
 	for k := range maxRecoveryAborts {
 		isRepeatedSelection := k == 0
 		require.Equal(t, stateNone, elected(failover{state: stateSelectSlave, promotionWasSent: isRepeatedSelection}))
-		require.Zero(t, m.election.attempts+m.election.lost+len(m.election.failed))
-		require.Equal(t, never, m.election.pauseUntil)
+		require.Zero(t, m.election.Attempts+m.election.Lost+len(m.election.Failed))
+		require.Equal(t, never, m.election.PauseUntil)
 	}
 	require.Equal(t, stateSelectSlave, elected(failover{state: stateSelectSlave}), "it flaps")
 	r.advance(2*m.failoverTimeout + 1)
@@ -515,11 +515,11 @@ func TestManyReplicasShortenAPauseOnce(t *testing.T) {
 		for _, r := range m.replicas {
 			r.wasEligible = false
 		}
-		m.election.pauseAfterFailure, m.election.pauseUntil = true, w.now.Mono+time.Hour
+		m.election.PauseAfterFailure, m.election.PauseUntil = true, w.now.Mono+time.Hour
 		w.c.shortenPause(m)
 	}
-	require.Equal(t, 2, m.election.shortened)
-	require.Equal(t, w.now.Mono+2*time.Second, m.election.pauseUntil)
+	require.Equal(t, 2, m.election.Shortened)
+	require.Equal(t, w.now.Mono+2*time.Second, m.election.PauseUntil)
 }
 
 // When repointing times out, remaining replicas get no SLAVEOF if a majority announces another master, or if they are

@@ -198,8 +198,8 @@ func TestVoteRepliesAreBounded(t *testing.T) {
 		w.pass(200 * time.Millisecond)
 		p := w.c.byName["mm"].peers[0]
 		w.reply(26379, "SENTINEL", opinion(1, id, 7))
-		require.Empty(t, p.leader, "%q", id)
-		require.False(t, p.opinionDown, "%q", id)
+		require.Empty(t, p.opinion.Leader, "%q", id)
+		require.False(t, p.opinion.IsDown, "%q", id)
 	}
 }
 
@@ -210,12 +210,12 @@ func TestFailedCandidatesAreBounded(t *testing.T) {
 	for i := range 1000 {
 		r.c.markFailed(m, quorum.RunID(fmt.Sprintf("%040x", i)))
 	}
-	require.Empty(t, m.election.failed)
+	require.Empty(t, m.election.Failed)
 	r.c.markFailed(m, r.c.self())
 	r.c.markFailed(m, quorum.RunID(peerID(0)))
-	require.Len(t, m.election.failed, 2)
+	require.Len(t, m.election.Failed, 2)
 	r.c.removePeer(m.peers[0])
-	require.Len(t, m.election.failed, 1)
+	require.Len(t, m.election.Failed, 1)
 }
 
 // Rule: B-422, S2.7: numbers may have any number of zeros in front, but not here.

@@ -350,7 +350,7 @@ func (c *Core) recordRoleChange(i *instance, role replication.Role) {
 		// The master may have handed over to one of its replicas. Query them all to find out which (G-31).
 		if i.kind == kindMaster {
 			if !i.sdown {
-				i.of.election.resetBackoff() // it was healthy, so the pause after earlier failed attempts does not apply
+				i.of.election.ResetBackoff() // it was healthy, so the pause after earlier failed attempts does not apply
 			}
 			c.requestReplicasInfoNow(i.of)
 		}

@@ -149,7 +149,7 @@ func (c *Core) linkUp(in LinkUp) {
 		i.requestHello() // announce the configuration without waiting for the publish period (E-3)
 		if i.kind == kindPeer {
 			// Earlier queries were lost with the previous connection.
-			i.peer.peerOpinion.restartQueries()
+			i.peer.opinion.RestartQueries()
 		}
 		c.touch(i)
 		// The master's node sends the queries to its peers.

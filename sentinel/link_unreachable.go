@@ -223,7 +223,7 @@ func (c *Core) hostProbeFailed(in LinkDown) {
 
 // timedOutWithMaster reports whether p may have been on the lost host of its master.
 func (p *peer) timedOutWithMaster() bool {
-	return p.of.isUnreachable() && !p.repliedInOutage && p.link.lastReply < p.of.link.reach.Since
+	return p.of.isUnreachable() && !p.opinion.RepliedInOutage && p.link.lastReply < p.of.link.reach.Since
 }
 
 // hostEvidence says what the master's host has shown that makes m down before down-after, as a value of

@@ -83,8 +83,8 @@ func (c *Core) maintenanceHold(m *master) time.Duration {
 		return m.maintenanceUntil
 	}
 	// The peers may remember an import that this Sentinel forgot when it restarted. They then refuse every vote.
-	if m.election.lost >= refusedElections {
-		return min(m.election.lastAttempt+refusedPause, m.maintenanceUntil)
+	if m.election.Lost >= refusedElections {
+		return min(m.election.LastAttempt+refusedPause, m.maintenanceUntil)
 	}
 	return m.process.SeenAt
 }

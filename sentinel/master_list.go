@@ -15,6 +15,7 @@ import (
 	"gosentinel/sentinel/internal/hello"
 	"gosentinel/sentinel/internal/pacing"
 	"gosentinel/sentinel/internal/peermsg"
+	"gosentinel/sentinel/internal/voting"
 )
 
 // addMaster starts to monitor a master. sh is nil unless the master is a shard of a cluster.
@@ -145,7 +146,7 @@ func (c *Core) newPeer(m *master, addr replication.Addr, runID string) *peer {
 	p := &peer{
 		queryReceivedAt: never, disputeAt: never,
 		lastHello:   lastHello{helloReceivedAt: c.now.Mono, agreedAt: never},
-		peerOpinion: peerOpinion{opinionAt: c.now.Mono, queriedAt: never, voteReply: noVoteReply()},
+		peerOpinion: peerOpinion{opinion: voting.NewOpinion(c.now.Mono), voteReply: noVoteReply()},
 	}
 	p.instance = newInstance(c, kindPeer, m, addr)
 	p.peer = p

@@ -196,7 +196,7 @@ func (c *Core) peerDetail(p *peer) status.PeerDetail {
 	}
 	x.Reachability = c.reachability(&p.instance)
 	x.Flags = string(c.printer().flags(&p.instance).Append(nil))
-	leader, epoch := p.voteAt(c, c.now.Mono)
+	leader, epoch := p.opinion.ReportedVote(c.now.Mono, c.params.AskPeriod)
 	x.Vote, x.VoteEpoch = string(leader), uint64(epoch)
 	return x
 }

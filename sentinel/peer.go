@@ -163,7 +163,7 @@ func (c *Core) removePeer(p *peer) {
 	invariant.That(m.findPeer(p.runID) == p, "B-430", "removing unknown peer %s of %s", p.runID, m.name)
 	m.unlistPeer(p)
 	// Per-candidate state is kept only for known peers, which bounds it. A peer that returns has its normal rank.
-	m.election.forgetCandidate(quorum.RunID(p.runID))
+	m.election.ForgetCandidate(quorum.RunID(p.runID))
 	m.ballot.ForgetAsk(quorum.RunID(p.runID))
 	c.stopMonitoring(&p.instance)
 	c.markMasterChanged(m)

@@ -70,12 +70,12 @@ func TestWhoAnswersAnotherRunIDHasNoVote(t *testing.T) {
 				w := met(t, known)
 				m := w.c.masters[0]
 				w.loseMaster()
-				require.NotZero(t, m.peers[0].queriesInFlight)
+				require.NotZero(t, m.peers[0].opinion.QueriesInFlight)
 				w.reply(26379, "SENTINEL", answer(1, "*", 0))
 				require.False(t, m.odown, "it has not told its id yet")
 
 				w.tellID(26379, tc.says)
-				m.peers[0].queriedAt = never
+				m.peers[0].opinion.QueriedAt = never
 				w.c.touch(&m.node)
 				cmds := w.pass(time.Millisecond)
 				require.Equal(t, tc.counts, asks(cmds) > 0, "who has no opinion is not asked")
@@ -115,9 +115,9 @@ func TestOneAddressHasOneVote(t *testing.T) {
 	require.Equal(t, 2, w.c.usableSentinels(m))
 
 	w.loseMaster()
-	require.Equal(t, never, m.peers[0].queriedAt)
+	require.Equal(t, never, m.peers[0].opinion.QueriedAt)
 	w.take(w.do("PUBLISH", helloChannel, helloOf(1, 0, "10.0.0.1,6379", 0)))
-	require.NotEqual(t, never, m.peers[0].queriedAt, "it is alone at its address again, and asked at once")
+	require.NotEqual(t, never, m.peers[0].opinion.QueriedAt, "it is alone at its address again, and asked at once")
 }
 
 // A hello cannot take the address of a proven peer. At other addresses the latest hello wins, and the number of voters

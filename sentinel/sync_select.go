@@ -309,7 +309,7 @@ func (c *Core) finishRestore(m *master) {
 	}
 	c.confirmMaster(m)
 	c.recordPromotion(m, &m.instance, a)
-	m.election.resetBackoff()
+	m.election.ResetBackoff()
 }
 
 // queryDurability queries the appendfsync settings of the record's master after it has restarted. The server is looked

@@ -242,7 +242,7 @@ func (c *Core) isPartitionedFromMaster(m *master) bool {
 		return false
 	}
 	return slices.ContainsFunc(m.peers, func(p *peer) bool {
-		isCurrent := p.repliedInOutage && !p.sdown && p.opinionAt > m.sdownSince+detectionSpread
-		return isCurrent && !p.opinionDown
+		isCurrent := p.opinion.RepliedInOutage && !p.sdown && p.opinion.RepliedAt > m.sdownSince+detectionSpread
+		return isCurrent && !p.opinion.IsDown
 	})
 }

@@ -121,7 +121,7 @@ var defects = []defect{
 		{"quorum/tally.go", "if !contended {", "if false {"},
 	}},
 	{name: "no renew", transcript: "leader-slow-disk.txt", shows: otherStands, edits: []edit{
-		{"sentinel/detect_odown.go", "next := p.queriedAt + m.timing(c).Renew()", "next := p.queriedAt + time.Hour"},
+		{"sentinel/detect_odown.go", "next := p.opinion.QueriedAt + m.timing(c).Renew()", "next := p.opinion.QueriedAt + time.Hour"},
 	}},
 	{name: "a promotion that is kept secret is not defended", transcript: "leader-slow-disk.txt", shows: otherStands, edits: []edit{
 		{"sentinel/detect_odown.go", "case c.promotionUnpublished(m) && !c.disk.Stalled:\n\t\treturn max", "case false:\n\t\treturn max"},
