@@ -90,7 +90,7 @@ func (d dumper) instance(depth int, i *instance) {
 	if i.kind == kindPeer && l.voteReplyGate > 0 {
 		d.Line(depth, "deaf to=%d end=%s", l.voteReplyGate, dumptext.Mono(l.voteReplyGateOpened))
 	}
-	d.Line(depth, "state sdown=%t,%s kill=%t hello=%s busy=%t now=%t", i.sdown, dumptext.Mono(i.sdownSince), i.killSent, dumptext.Mono(i.helloAt), i.helloInFlight, i.helloRequested)
+	d.Line(depth, "state sdown=%t,%s kill=%t hello=%s busy=%t now=%t", i.sdown, dumptext.Mono(i.sdownSince), i.killSent, dumptext.Mono(i.hellos.AckedAt), i.hellos.IsInFlight, i.hellos.IsRequested)
 	if i.kind == kindPeer {
 		return
 	}

@@ -40,7 +40,7 @@ func (c *Core) decideVote(m *master, epoch quorum.Epoch, candidate quorum.RunID)
 	case quorum.Stale:
 		if p != nil {
 			// The candidate has missed a configuration, which a hello gives it.
-			p.requestHello()
+			p.hellos.Request()
 			c.touch(&p.instance)
 		}
 	case quorum.Cast:

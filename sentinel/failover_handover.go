@@ -67,10 +67,6 @@ func (c *Core) adoptSuccessorSince(m *master) time.Duration {
 	return since + adoptAfter
 }
 
-// maxPendingEchoes bounds how many of this Sentinel's hellos are expected back on a channel. Those that are published while
-// it is not subscribed never return.
-const maxPendingEchoes = 2
-
 // handleOwnHello handles one of this Sentinel's own hellos, received on a master's channel. The Sentinel publishes on every
 // server, and a replica relays what is published on its master. An extra echo therefore suggests that the master has
 // become a replica. An immediate INFO confirms that up to ten seconds before the periodic one.
@@ -80,7 +76,7 @@ func (c *Core) handleOwnHello(master []byte, from *instance) {
 	if from == nil || from.kind != kindMaster || from.name != string(master) {
 		return
 	}
-	isExpected := from.takeEcho()
+	isExpected := from.hellos.TakeEcho()
 	if !isExpected && from.role == replication.Master && c.now.Mono-from.infoQueriedAt > tickPeriod {
 		c.requestInfoNow(from)
 	}

@@ -128,7 +128,7 @@ func (c *Core) resetForNewMaster(m *master, promotedLink *link, promoted *replic
 	m.resetInfo(c.now.Mono, promoted)
 	c.switchCopies(m, promoted)
 	m.lagState.reset()
-	i.helloState.reset()
+	i.hellos.Reset()
 	if promotedLink == nil {
 		c.attachNewLink(i)
 	} else {

@@ -146,7 +146,7 @@ func (c *Core) linkUp(in LinkUp) {
 		c.sendNow(cn, pending{kind: sendPeerInfo, inst: l.users[0]}, []string{"INFO", "server"})
 	}
 	for _, i := range l.users {
-		i.requestHello() // announce the configuration without waiting for the publish period (E-3)
+		i.hellos.Request() // announce the configuration without waiting for the publish period (E-3)
 		if i.kind == kindPeer {
 			// Earlier queries were lost with the previous connection.
 			i.peer.opinion.RestartQueries()
@@ -329,7 +329,7 @@ func (c *Core) releaseConn(cn *conn) {
 			p.inst.infoLost()
 		case sendHello:
 			// The hello may not have arrived, and a duplicate is harmless.
-			p.inst.retryLostHello()
+			p.inst.hellos.RetryLost()
 		case sendIsMasterDown:
 			// The peer's time to vote restarts with the request on the next connection (E-33).
 			p.inst.peer.peerOpinion.queryLost()

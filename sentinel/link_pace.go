@@ -23,7 +23,7 @@ func (c *Core) takePhase(d time.Duration) time.Duration {
 func (c *Core) staggerPeriodicCommands(l *link) {
 	l.pingOffset = c.takePhase(l.pingPeriod(c))
 	for _, i := range l.users {
-		c.staggerHello(i)
+		i.hellos.Stagger(c.takePhase(c.params.PublishPeriod))
 		c.staggerInfo(i)
 	}
 }
