@@ -20,7 +20,7 @@ func (c *Core) nodeLiveness(i *instance) cluster.Sight {
 	case i.kind == kindMaster && c.isDownButVoting(i.of):
 		return cluster.Up
 	// A refused connection shows that no process listens. That evidence lasts until the next attempt is overdue.
-	case l.cmd.state != connUp && l.refusedAt != never && c.now.Mono-l.refusedAt <= 2*c.params.PingPeriod+tickPeriod:
+	case l.cmd.state != connUp && l.refusals.LastAt != never && c.now.Mono-l.refusals.LastAt <= 2*c.params.PingPeriod+tickPeriod:
 		return cluster.Dead
 	}
 	return cluster.Silent

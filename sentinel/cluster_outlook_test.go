@@ -186,7 +186,7 @@ func TestIsolatedOwnerMayServe(t *testing.T) {
 	c, rc, m := respondingCluster(t)
 	m.sdown = true
 	m.link.cmd.state = connClosed
-	m.link.refusedAt = c.now.Mono
+	m.link.refusals.LastAt = c.now.Mono
 	m.link.lastReply -= time.Minute
 	m.replicas[0].sdown = true
 	require.Equal(t, cluster.Dead, c.outlook(rc).Shards[0].Master)

@@ -87,7 +87,7 @@ func (c *Core) nodeStanding(m *master, addr replication.Addr) membership.Standin
 		return membership.Named // the promotion is on hold until the master returns
 	}
 	for _, r := range m.replicas {
-		isRunning := !r.sdown && r.link.refusals == 0
+		isRunning := !r.sdown && r.link.refusals.Count == 0
 		// A replica that has had no link since its start has only what it had saved.
 		hasRestarted := r.reportedOnThisConnection() && !r.info.LinkUp && r.info.LinkDown < 0
 		// Waiting for a replica that lacks writes would let the cluster elect it. An INFO from before the failure cannot show that.
@@ -119,7 +119,7 @@ func (c *Core) reliance(m *master, addr replication.Addr, runID string) membersh
 		}
 		current := r.reportedOnThisConnection() && !r.sdown && r.info.LinkUp && !m.lags(r)
 		group.Others = append(group.Others, membership.Other{
-			Running: !r.sdown && r.link.refusals == 0, Promotable: c.mayJoin(&r.instance), Confirms: current && record.HasProcess(r.runID),
+			Running: !r.sdown && r.link.refusals.Count == 0, Promotable: c.mayJoin(&r.instance), Confirms: current && record.HasProcess(r.runID),
 			Rewriting: current && c.isReplacingFiles(r),
 		})
 	}

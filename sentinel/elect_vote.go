@@ -102,7 +102,7 @@ func (c *Core) voteStanding(m *master) quorum.Standing {
 //
 // Rule: E-11.
 func (p *peer) dead() bool {
-	return p.link.refusedAt != never && !p.connected() && p.queryReceivedAt < p.link.refusedAt
+	return p.link.refusals.LastAt != never && !p.connected() && p.queryReceivedAt < p.link.refusals.LastAt
 }
 
 // selfLocked reports whether this Sentinel refuses other candidates because of its own attempt. It does while its

@@ -67,7 +67,7 @@ func (c *Core) mayStillReply(m *master, r *replica) bool {
 	switch {
 	case r.isDropped, !f.needsReplyFrom(r):
 		return false
-	case !r.connected() && r.link.refusedAt >= f.stateSince:
+	case !r.connected() && r.link.refusals.LastAt >= f.stateSince:
 		return false // its process has ended
 	case r.sdown:
 		// A long command can block the only candidate for longer than down-after.

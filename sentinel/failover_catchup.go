@@ -101,7 +101,7 @@ func (c *Core) awaitCatchUp(m *master) bool {
 func (m *master) whyCannotCatchUp(r *replica) refusal.Excuse {
 	w := &m.failover.catchUp
 	switch {
-	case m.sdown && !m.isUnreachableOnlyHere(), !m.connected() && m.link.refusedAt != never:
+	case m.sdown && !m.isUnreachableOnlyHere(), !m.connected() && m.link.refusals.LastAt != never:
 		return refusal.SourceDown
 	// Catching up with a master that lost its data would erase the replica's.
 	case w.Target.Known() && w.RunID != m.runID, m.copies.restart.Loss.Exists() && r.info.ReplID != m.info.ReplID:

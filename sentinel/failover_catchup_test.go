@@ -31,7 +31,7 @@ func TestCatchUpWithoutTheMaster(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			w := alone(t, 2)
 			m, now := w.c.masters[0], w.now.Mono
-			m.sdown, m.link.refusedAt, m.proxiedUntil = false, never, now+time.Minute
+			m.sdown, m.link.refusals.LastAt, m.proxiedUntil = false, never, now+time.Minute
 			m.failover = failover{state: stateSelectSlave, kind: attempt.Manual, stateSince: now}
 			m.failover.catchUp = switchover.CatchUp{Target: replication.Position{ReplID: "a", Offset: 100}, RunID: m.runID}
 			for k, r := range m.replicas {

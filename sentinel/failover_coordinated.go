@@ -174,7 +174,7 @@ func (c *Core) stepSwitchover(m *master) {
 	f := &m.failover
 	r := f.promoted
 	f.switchover.ObserveRoundTrip(max(r.link.rtt, m.link.rtt))
-	gone := r.sdown || !r.connected() && r.link.refusedAt > f.sentAt
+	gone := r.sdown || !r.connected() && r.link.refusals.LastAt > f.sentAt
 	hasMasterSwitched := m.role == replication.Replica && m.info.Failover == replication.NoFailover && m.infoAt > f.sentAt
 	switch {
 	// The group has no master now, so the next best replica is promoted as in a plain manual failover.

@@ -133,7 +133,7 @@ func (c *Core) summarizeVoteReplies(m *master) (isWithheld, isEpochTaken, awaits
 		case quorum.NoReply:
 			// A connection that has just broken does not prove that the peer is down. It may be voting for a rival in
 			// this same epoch.
-			mayBeAlive := p.connected() || !p.sdown && p.link.refusedAt == never
+			mayBeAlive := p.connected() || !p.sdown && p.link.refusals.LastAt == never
 			awaitsReply = awaitsReply || !p.isDisplaced() && mayBeAlive
 		}
 	}

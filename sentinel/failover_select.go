@@ -115,7 +115,7 @@ const reconnectWindow = time.Second + otherReplicasWait
 // A server that refuses connections has stopped and is not worth waiting for.
 func (r *replica) reconnectingSince(at time.Duration) bool {
 	recent := r.link.interruptedAt > at-reconnectWindow
-	return recent && !r.connected() && r.link.refusals == 0
+	return recent && !r.connected() && r.link.refusals.Count == 0
 }
 
 // redialForSelection connects to a reconnecting replica immediately, because the usual delay

@@ -47,7 +47,7 @@ func TestSelectionWaitsForAReconnectingReplica(t *testing.T) {
 	link.cmd.state = connClosed
 	link.interruptedAt = c.now.Mono
 	require.True(t, c.awaitsInfo(m, d))
-	link.refusals = 1
+	link.refusals.Count = 1
 	require.False(t, c.awaitsInfo(m, d))
 }
 
@@ -130,6 +130,6 @@ func TestSelectionRedialsOncePerWorkingConnection(t *testing.T) {
 	require.True(t, redials(before, before))
 	require.False(t, redials(after, before), "the extra attempt has failed")
 	require.True(t, redials(after, after+time.Millisecond))
-	r.link.refusals = 1
+	r.link.refusals.Count = 1
 	require.False(t, redials(before, before), "the server is not running")
 }

@@ -87,7 +87,7 @@ func (c *Core) pendingPromotion(m *master) promotion.Pending {
 	r := f.promoted
 	p := promotion.Pending{
 		Elapsed: c.now.Mono - f.sentAt, TimedOut: c.now.Mono >= m.promotionLimit(), Retries: f.retries,
-		Down: r.sdown, Stopped: !r.connected() && r.link.refusedAt > f.sentAt,
+		Down: r.sdown, Stopped: !r.connected() && r.link.refusals.LastAt > f.sentAt,
 	}
 	if r.isClusterNode() {
 		// A node responds during its election, and reports the master role before it reports its slots.
@@ -224,7 +224,7 @@ func (c *Core) lockExtension(m *master) time.Duration {
 		switch {
 		case r.sdown:
 			extension = max(extension, r.sdownSince-votedAt) // the leader selects again from then
-		case r.link.refusals > 0:
+		case r.link.refusals.Count > 0:
 		case r.link.silence(c) > replyWait+r.link.rtt, !r.reportedOnThisConnection():
 			return m.failoverTimeout // the promotion blocks it, and then closes its connections
 		case r.startedUnchecked(): // its role comes from its configuration file, not from a promotion

@@ -12,6 +12,7 @@ import (
 	"gosentinel/sentinel/internal/connerr"
 	"gosentinel/sentinel/internal/hello"
 	"gosentinel/sentinel/internal/names"
+	"gosentinel/sentinel/internal/pacing"
 	"gosentinel/sentinel/internal/pipeline"
 	"gosentinel/sentinel/internal/problems"
 )
@@ -82,10 +83,7 @@ type link struct {
 	lacksPong         bool            // the last PING reply was not PONG
 	needsAuth         bool            // the last PING reply was NOAUTH
 	hasLocalDialError bool            // a local error prevented the last connection attempt
-	refusedAt         time.Duration   // the last refused attempt; never once an attempt has succeeded
-	watchGap          time.Duration   // the least time between dials that watch for a master's return (G-43)
-	refusals          int             // consecutive refused attempts, capped at minRefusals
-	refusedSince      time.Duration   // the first of those attempts
+	refusals          pacing.Refusals // of the command connection
 	renewedAt         time.Duration   // the last immediate reconnect by replaceCommandConn; initially never
 	nameMovedAt       time.Duration   // when its host name last left a connected IP; initially never
 	formerMaster      string          // run ID of the master that its host name has moved away from
@@ -113,7 +111,7 @@ type link struct {
 func (c *Core) newLink(i *instance, hasPubSub bool) *link {
 	l := &link{
 		users: []*instance{i}, hasPubSub: hasPubSub,
-		refusedAt: never, renewedAt: never, nameMovedAt: never, interruptedAt: never,
+		refusals: pacing.NewRefusals(), renewedAt: never, nameMovedAt: never, interruptedAt: never,
 		peerProcess: peerProcess{knownAt: c.now.Mono, seenAt: never, moves: hello.NewMoves(), replyGate: replyGate{voteReplyGateOpened: never}},
 	}
 	l.cmd = conn{link: l, dialedAt: never}

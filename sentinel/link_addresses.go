@@ -48,7 +48,7 @@ func (c *Core) alternatives(l *link) []string {
 	}
 	// The host is up and the process is not. An unresponsive alternative would delay the rapid
 	// attempts that detect a restart (G-43, G-52).
-	restarting := i.kind == kindMaster && !i.sdown && l.refusals > 0 && l.search.WorkedIP == i.addr.IP
+	restarting := i.kind == kindMaster && !i.sdown && l.refusals.Count > 0 && l.search.WorkedIP == i.addr.IP
 	if restarting {
 		return nil
 	}
@@ -94,7 +94,7 @@ func (c *Core) prepareDial(cn *conn, timeout time.Duration) (replication.Addr, t
 	if cn.pubsub {
 		return addr, timeout
 	}
-	ip, timeout := s.Attempt(addr.IP, c.alternatives(l), l.refusals > 0, l.rtt, timeout)
+	ip, timeout := s.Attempt(addr.IP, c.alternatives(l), l.refusals.Count > 0, l.rtt, timeout)
 	if ip != addr.IP {
 		cn.isAlternativeIP = true
 		addr = replication.Addr{Host: addr.Host, IP: ip, Port: addr.Port}

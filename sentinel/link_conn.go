@@ -20,7 +20,7 @@ func (c *Core) dialDue(cn *conn) time.Duration {
 		return farAway
 	}
 	// The command connection is enough to notice that a server is back. This halves the dials.
-	if cn.pubsub && l.refusals >= minRefusals {
+	if cn.pubsub && l.refusals.AreEvidence() {
 		return farAway
 	}
 	return cn.dialedAt + c.redialGap(cn)
@@ -134,7 +134,7 @@ func (c *Core) linkUp(in LinkUp) {
 	if kept := c.endSearch(cn); !kept {
 		return
 	}
-	l.refusedAt, l.refusals = never, 0
+	l.refusals.RecordConnected()
 	l.reach.Reset(c.now.Mono)
 	l.failure.RecordConnected()
 	c.resolveAgain(l.users[0]) // another server may have taken over the IP that was dialled
@@ -187,7 +187,7 @@ func (c *Core) linkDown(in LinkDown) {
 	c.noteConnectionClosed(cn)
 	c.releaseConn(cn)
 	if !cn.pubsub && !cn.isAlternativeIP {
-		c.countRefusal(l, in.Refused)
+		l.refusals.RecordEnd(c.now.Mono, in.Refused, len(c.masters))
 	}
 	// A local lack of descriptors or memory is no sign that the instance is down.
 	if in.Ours {

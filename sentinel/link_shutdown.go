@@ -75,7 +75,7 @@ func (c *Core) pollShutdown(l *link) {
 
 // shutdownDownTime is when m is SDOWN because of its shutdown, or farAway.
 func (m *master) shutdownDownTime() time.Duration {
-	at, ok := m.link.shutdown.DownTime(m.downAfter, m.link.refusals > 0)
+	at, ok := m.link.shutdown.DownTime(m.downAfter, m.link.refusals.Count > 0)
 	// A server that refuses INFO cannot report that the wait has ended.
 	if !ok || m.infoError {
 		return farAway

@@ -5,6 +5,7 @@ import (
 
 	"gosentinel/internal/rules/reach"
 	"gosentinel/sentinel/internal/connerr"
+	"gosentinel/sentinel/internal/pacing"
 )
 
 // This file collects the evidence for unreachable-after, from which package reach decides.
@@ -43,7 +44,7 @@ func (l *link) watchedMaster() *master {
 // reachTiming returns the timing of m's checks. The minimum gap grows with the number of masters, which bounds the
 // total rate if all fail together.
 func (c *Core) reachTiming(m *master) reach.Timing {
-	return reach.Timing{Limit: m.unreachableAfter, MinGap: time.Duration(len(c.masters)) * watchGapPerMaster}
+	return reach.Timing{Limit: m.unreachableAfter, MinGap: pacing.WatchGap(len(c.masters))}
 }
 
 // isUnreachable reports whether m is down by unreachable-after.
@@ -234,7 +235,7 @@ func (c *Core) hostEvidence(m *master) (code, text string) {
 	l := m.link
 	switch {
 	case m.refusedDownTime() <= c.now.Mono:
-		return "refused", connerr.RefusedEvidence(c.now.Mono-l.refusedSince, m.refusedAfter)
+		return "refused", connerr.RefusedEvidence(c.now.Mono-l.refusals.Since, m.refusedAfter)
 	case m.isUnreachable():
 		return "unreachable", connerr.UnreachableEvidence(c.now.Mono-l.reach.Since, m.unreachableAfter)
 	}

@@ -11,6 +11,7 @@ import (
 	"gosentinel/sentinel/internal/diagnose"
 	"gosentinel/sentinel/internal/hello"
 	"gosentinel/sentinel/internal/outage"
+	"gosentinel/sentinel/internal/pacing"
 	"gosentinel/sentinel/internal/ratelimit"
 	"gosentinel/sentinel/internal/switchover"
 	"gosentinel/sentinel/status"
@@ -154,7 +155,7 @@ func (m *master) deriveOptions() {
 	o := &m.options
 	m.downAfter, m.failoverTimeout, m.rebootDownAfter = capDuration(o.DownAfter), capDuration(o.FailoverTimeout), capDuration(o.RebootDownAfter)
 	if m.refusedAfter = capDuration(o.RefusedAfter); m.refusedAfter > 0 {
-		m.refusedAfter = max(m.refusedAfter, minRefusedAfter)
+		m.refusedAfter = max(m.refusedAfter, pacing.MinRefusedAfter)
 	}
 	m.unreachableAfter = capDuration(o.UnreachableAfter)
 	m.renamedCommands = o.RenamedCommands()

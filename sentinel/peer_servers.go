@@ -47,7 +47,7 @@ func (c *Core) queryAndAwaitPeerServers(m *master, d *decision) bool {
 	return c.now.Mono < f.learnedReplicasUntil && slices.ContainsFunc(m.replicas, (*replica).awaitsFirstInfo)
 }
 
-func (r *replica) awaitsFirstInfo() bool { return r.infoAt == never && r.link.refusals == 0 }
+func (r *replica) awaitsFirstInfo() bool { return r.infoAt == never && r.link.refusals.Count == 0 }
 
 // queryServers requests p's view of the master and its replicas, once per connection and attempt.
 func (c *Core) queryServers(p *peer) {

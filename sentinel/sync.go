@@ -191,7 +191,7 @@ func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 		s := describe(&r.instance)
 		s.Addr.Host = c.listedHost(m, r)
 		s.Discarded = s.Discarded || s.Info != nil && !r.record.Holds(s.Info, s.Info.ReplID) && !s.Info.Loading
-		s.Stopped = !r.connected() && r.link.refusals > 0
+		s.Stopped = !r.connected() && r.link.refusals.Count > 0
 		s.Incomplete = c.isIncomplete(&r.instance)
 		s.StaleFile = r.hasOutdatedFiles()
 		s.Unwanted = c.candidateSetting(r) == candidateNever && !r.process.doubt.stayedOut

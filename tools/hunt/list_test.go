@@ -297,7 +297,7 @@ var defects = []defect{
 		{"sentinel/failover.go", "if m.link.cmd.state == connClosed || m.isClusterNode() || ", "if m.sdown || !m.connected() || m.isClusterNode() || "},
 	}},
 	{name: "timeouts count as refusals", transcript: "refused-after.txt", shows: `\+[34]\d\.\d+s \+sdown master`, edits: []edit{
-		{"sentinel/link_refusal.go", "	if !refused {", "	if false {"},
+		{"sentinel/internal/pacing/refusals.go", "	if !refused {", "	if false {"},
 	}},
 	{name: "claims of others are not heard", transcript: "ip-reuse-other-name.txt", shows: `< s\d: SLAVEOF 10.0.0.1 6379`, edits: []edit{
 		{"sentinel/replica_claim.go", "> 0 && !c.isMember(r)", "> 0 && false"},
