@@ -45,7 +45,7 @@ func (e explainer) cluster() []status.Reason {
 	}
 	masters := diagnose.ClusterMasters{Cluster: m.shard.of.name, Outlook: c.decider(m.shard.of).Outlook, LastReply: map[string]string{}}
 	for _, s := range masters.Outlook.Shards {
-		if shard := c.byName[s.Name]; s.Master != cluster.Up && (shard == nil || !shard.link.neverReplied()) {
+		if shard := c.byName[s.Name]; s.Master != cluster.Up && (shard == nil || !shard.link.pings.NeverReplied()) {
 			masters.LastReply[s.Name] = e.ago(s.HeardAt)
 		}
 	}

@@ -102,7 +102,7 @@ func TestSelectionWaitsForNodeWithMoreData(t *testing.T) {
 	r.c.now.Mono += 2 * time.Second
 	now := r.c.now.Mono
 	for k, x := range m.replicas {
-		x.infoAt, x.link.lastOK, x.link.cmd.state, x.role = now, now, connUp, replication.Replica
+		x.infoAt, x.link.pings.LastOK, x.link.cmd.state, x.role = now, now, connUp, replication.Replica
 		x.info.Offset = int64(10 + k)
 	}
 	rc.Members.Writable(m.replicas[0].addr).NodesReportedAt = now

@@ -123,7 +123,7 @@ func TestNodesCalledByTheirNames(t *testing.T) {
 	rc := r.c.clusters[0]
 	for _, m := range rc.shards {
 		for _, x := range m.replicas {
-			x.infoAt, x.link.lastOK, x.link.cmd.state = r.c.now.Mono, r.c.now.Mono, connUp
+			x.infoAt, x.link.pings.LastOK, x.link.cmd.state = r.c.now.Mono, r.c.now.Mono, connUp
 			x.role, x.info.LinkUp, x.info.Offset = replication.Replica, true, 10
 			x.info.MasterHost, x.info.MasterPort = m.addr.IP, m.addr.Port
 		}
@@ -176,7 +176,7 @@ func TestFailoverOfAShardByHand(t *testing.T) {
 	r := clusterOf(t)
 	m := r.c.byName["drx/0"]
 	x := m.replicas[0]
-	x.infoAt, x.link.lastOK, x.link.cmd.state = r.c.now.Mono, r.c.now.Mono, connUp
+	x.infoAt, x.link.pings.LastOK, x.link.cmd.state = r.c.now.Mono, r.c.now.Mono, connUp
 	x.info.LinkUp, x.info.Offset, x.role = true, 10, 2
 	require.Equal(t, "-NOQUORUM", r.line("SENTINEL", "FAILOVER", "drx/0", "COORDINATED")[:9])
 }

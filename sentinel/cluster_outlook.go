@@ -29,7 +29,7 @@ func (c *Core) nodeLiveness(i *instance) cluster.Sight {
 // hasNoReplySinceSwitch reports whether a node has not replied since its shard changed master. A switch restarts
 // the down-after timers, so even a node that has long been unresponsive is not SDOWN yet.
 func (c *Core) hasNoReplySinceSwitch(i *instance) bool {
-	return !i.sdown && i.link.lastReply <= i.of.switched.at
+	return !i.sdown && i.link.pings.LastReply <= i.of.switched.at
 }
 
 // mayBeUnreachable reports whether a node that is not SDOWN may already be unreachable, so that no decision should rely on it.
@@ -37,7 +37,7 @@ func (c *Core) mayBeUnreachable(i *instance) bool {
 	if i.sdown {
 		return false
 	}
-	isReplyLate := i.link.isPingPending && c.now.Mono-i.link.pendingSince > min(c.params.PingPeriod, i.of.downAfter)/2
+	isReplyLate := i.link.pings.IsPending && c.now.Mono-i.link.pings.PendingSince > min(c.params.PingPeriod, i.of.downAfter)/2
 	return !i.connected() || c.hasNoReplySinceSwitch(i) || isReplyLate
 }
 
@@ -113,7 +113,7 @@ func (c *Core) shardOutlook(m *master) cluster.Lookout {
 	isBackingOff := m.election.IsBackingOff(c.now.Mono)
 	s := cluster.Lookout{
 		Name: m.name, Master: c.nodeLiveness(at), SilentAt: m.sdownSince - m.shortestSilence(),
-		HeardAt: min(m.link.lastReply, rc.Members.ReplacedAt(m.addr)), // replies of another node at its address do not count
+		HeardAt: min(m.link.pings.LastReply, rc.Members.ReplacedAt(m.addr)), // replies of another node at its address do not count
 		Lost:    lost, Stranded: m.shard.hold.IsStranded,
 		Promising: lost && c.hasEligibleReplica(m) && !isBackingOff, Doubtful: c.mayBeUnreachable(at),
 	}
@@ -128,7 +128,7 @@ func (c *Core) shardOutlook(m *master) cluster.Lookout {
 	}
 	if owner := c.unreachableOwner(m); owner != nil && s.Master != cluster.Up {
 		s.Master = cluster.Silent
-		s.HeardAt = max(s.HeardAt, owner.link.lastReply)
+		s.HeardAt = max(s.HeardAt, owner.link.pings.LastReply)
 	}
 	if lost {
 		// If this Sentinel was isolated first, its peers were in contact with the master for longer.

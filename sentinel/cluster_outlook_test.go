@@ -29,9 +29,9 @@ func respondingCluster(t *testing.T) (*Core, *redisCluster, *master) {
 func markResponding(c *Core, i *instance) {
 	i.infoAt = c.now.Mono
 	i.link.cmd.state = connUp
-	i.link.lastOK = c.now.Mono
-	i.link.lastReply = c.now.Mono
-	i.link.isPingPending = false
+	i.link.pings.LastOK = c.now.Mono
+	i.link.pings.LastReply = c.now.Mono
+	i.link.pings.IsPending = false
 	i.link.lacksPong = false
 }
 
@@ -47,8 +47,8 @@ func TestNodeMayBeIsolatedBeforeSDOWN(t *testing.T) {
 	})
 	t.Run("overdue reply", func(t *testing.T) {
 		c, rc, m := respondingCluster(t)
-		m.link.isPingPending = true
-		m.link.pendingSince = c.now.Mono - time.Second
+		m.link.pings.IsPending = true
+		m.link.pings.PendingSince = c.now.Mono - time.Second
 		require.True(t, c.outlook(rc).Shards[0].Silent)
 	})
 }
@@ -187,12 +187,12 @@ func TestIsolatedOwnerMayServe(t *testing.T) {
 	m.sdown = true
 	m.link.cmd.state = connClosed
 	m.link.refusals.LastAt = c.now.Mono
-	m.link.lastReply -= time.Minute
+	m.link.pings.LastReply -= time.Minute
 	m.replicas[0].sdown = true
 	require.Equal(t, cluster.Dead, c.outlook(rc).Shards[0].Master)
 
 	c.handleClusterNodes(rc, nil, resp.Str(nodesText(2, 4)))
 	shard := c.outlook(rc).Shards[0]
 	require.Equal(t, cluster.Silent, shard.Master)
-	require.Equal(t, m.replicas[0].link.lastReply, shard.HeardAt)
+	require.Equal(t, m.replicas[0].link.pings.LastReply, shard.HeardAt)
 }

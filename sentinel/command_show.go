@@ -80,7 +80,7 @@ func (t printer) commonFields(i *instance) replies.Instance {
 	return replies.Instance{
 		Name: i.name, Host: i.addr.Shown(t.c.announceHostnames), Port: i.addr.Port, RunID: i.runID, Flags: t.flags(i),
 		PendingCommands: l.cmd.pending.Len() + l.pub.pending.Len(), LinkUsers: len(l.users), DownAfter: m.options.DownAfter,
-		IsPingPending: l.isPingPending, PingPendingFor: now - l.pendingSince, SinceOKReply: now - l.lastOK, SinceReply: now - l.lastReply,
+		IsPingPending: l.pings.IsPending, PingPendingFor: now - l.pings.PendingSince, SinceOKReply: now - l.pings.LastOK, SinceReply: now - l.pings.LastReply,
 		SDownFor: now - i.sdownSince, ODownFor: now - m.odownSince, FailoverState: m.failover.state.String(),
 	}
 }

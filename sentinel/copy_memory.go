@@ -202,7 +202,7 @@ func (c *Core) noteInterruption(r *replica) {
 	if r.interruptedAt == farAway && r.of.synchronous() {
 		c.requestInfoNow(&r.of.instance)
 	}
-	r.interruptedAt = min(r.interruptedAt, c.now.Mono, r.link.lastValidReply+c.params.PingPeriod)
+	r.interruptedAt = min(r.interruptedAt, c.now.Mono, r.link.pings.LastValidReply+c.params.PingPeriod)
 }
 
 // isGroupReplID reports whether id is a replication ID of m's present data.

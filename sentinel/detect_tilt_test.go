@@ -18,7 +18,7 @@ func TestOwnStallCausesNoTimeout(t *testing.T) {
 	w.pong(6379)
 	w.pass(200 * time.Millisecond)
 	m := w.c.masters[0]
-	require.True(t, m.link.isPingPending)
+	require.True(t, m.link.pings.IsPending)
 	w.advance(1500 * time.Millisecond)
 	w.put(Tick{})
 	require.False(t, m.sdown)

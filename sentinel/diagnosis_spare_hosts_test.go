@@ -27,7 +27,7 @@ func TestSpareHostsOfAShard(t *testing.T) {
 			for _, m := range r.c.masters {
 				for _, x := range m.replicas {
 					x.info.Role, x.info.MasterHost, x.info.MasterPort = replication.Replica, m.addr.IP, m.addr.Port
-					x.info.LinkUp, x.infoAt, x.link.lastOK = true, r.c.now.Mono, r.c.now.Mono
+					x.info.LinkUp, x.infoAt, x.link.pings.LastOK = true, r.c.now.Mono, r.c.now.Mono
 				}
 			}
 			tc.fault(r)

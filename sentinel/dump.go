@@ -85,8 +85,8 @@ func (d dumper) master(m *master) {
 func (d dumper) instance(depth int, i *instance) {
 	l := i.link
 	d.Line(depth, "link cmd=%d/%d pub=%d/%d sharers=%d ping=%t,%s ok=%s reply=%s rtt=%s refused=%s own=%t proof=%s,%t",
-		l.cmd.state, l.cmd.pending.Len(), l.pub.state, l.pub.pending.Len(), len(l.users), l.isPingPending, dumptext.Mono(l.pendingSince),
-		dumptext.Mono(l.lastOK), dumptext.Mono(l.lastReply), l.rtt, dumptext.Mono(l.refusals.LastAt), l.isGosentinel, l.identity.Proof, l.identity.IsCurrent)
+		l.cmd.state, l.cmd.pending.Len(), l.pub.state, l.pub.pending.Len(), len(l.users), l.pings.IsPending, dumptext.Mono(l.pings.PendingSince),
+		dumptext.Mono(l.pings.LastOK), dumptext.Mono(l.pings.LastReply), l.rtt, dumptext.Mono(l.refusals.LastAt), l.isGosentinel, l.identity.Proof, l.identity.IsCurrent)
 	if i.kind == kindPeer && l.voteReplyGate > 0 {
 		d.Line(depth, "deaf to=%d end=%s", l.voteReplyGate, dumptext.Mono(l.voteReplyGateOpened))
 	}

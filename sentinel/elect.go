@@ -172,7 +172,7 @@ func (c *Core) isResponsivePeer(p *peer) bool {
 	if !p.connected() {
 		return false
 	}
-	return !l.isPingPending || c.now.Mono-l.pendingSince <= 2*l.pingPeriod(c)
+	return !l.pings.IsPending || c.now.Mono-l.pings.PendingSince <= 2*l.pingPeriod(c)
 }
 
 // slowWrite is the duration of a disk write above which this Sentinel starts elections one slot later, so that a peer

@@ -53,8 +53,8 @@ func (c *Core) Explanation(name string) (status.Explanation, bool) {
 		x.WouldPromote = c.replicaName(best.addr)
 	}
 	x.UnreachableAfterMS = ms(m.unreachableAfter)
-	x.NeverReplied = m.announcedInstance().link.neverReplied()
-	undiscovered := status.Undiscovered(m.link.neverReplied(), len(m.replicas), len(m.peers))
+	x.NeverReplied = m.announcedInstance().link.pings.NeverReplied()
+	undiscovered := status.Undiscovered(m.link.pings.NeverReplied(), len(m.replicas), len(m.peers))
 	x.Reasons = slices.Concat(
 		diagnose.ExplainConnections(x.ConnectionErrors, undiscovered), e.config(), e.ping(),
 		diagnose.ExplainHealth(m.impairment(), m.sdown, c.tlsFailures(m)),
@@ -100,8 +100,8 @@ func (e explainer) config() []status.Reason {
 func (e explainer) ping() []status.Reason {
 	c, m, l := e.c, e.m, e.m.link
 	p := diagnose.PingState{
-		Silence: l.silence(c), DownAfter: m.downAfter, Connection: l.cmd.state.String(), LastReplyAgo: e.ago(l.lastValidReply),
-		NeverReplied: l.neverReplied(), HasConnectionError: c.connectionError(&m.instance) != nil, IsLoading: m.loading(),
+		Silence: l.silence(c), DownAfter: m.downAfter, Connection: l.cmd.state.String(), LastReplyAgo: e.ago(l.pings.LastValidReply),
+		NeverReplied: l.pings.NeverReplied(), HasConnectionError: c.connectionError(&m.instance) != nil, IsLoading: m.loading(),
 		ReplicaFor: c.now.Mono - m.roleSince, ReplicaLimit: m.downAfter + 2*c.params.InfoPeriod,
 	}
 	// The time limit for role:slave is irrelevant if another rule makes the master SDOWN immediately.
@@ -109,7 +109,7 @@ func (e explainer) ping() []status.Reason {
 	if m.sdown {
 		p.IsDown, p.DownFor, p.DownCause = true, c.now.Mono-m.sdownSince, c.downCause(m)
 	}
-	if c.pingClocksResetAt > l.lastOK {
+	if c.pingClocksResetAt > l.pings.LastOK {
 		p.StalledAgo = e.ago(c.pingClocksResetAt)
 	}
 	if m.rebooted {

@@ -15,7 +15,7 @@ func (c *Core) connectionError(i *instance) *status.ConnectionError {
 	if i.addr.IP == "" && i.boundName != nil && i.boundName.Failed {
 		f = connerr.Unresolved(c.now.Mono)
 	}
-	confirmed := l.neverReplied() || i.sdown || f.Persists()
+	confirmed := l.pings.NeverReplied() || i.sdown || f.Persists()
 	if f.Fault == "" || !confirmed {
 		return nil
 	}
@@ -28,7 +28,7 @@ func (c *Core) connectionError(i *instance) *status.ConnectionError {
 	}
 	return &status.ConnectionError{
 		Address: c.replicaName(i.addr), Role: role, Fault: f.Fault, Text: f.Text, Advice: connerr.Advice(f.Fault, i.kind == kindPeer),
-		ForMS: ms(c.now.Mono - f.Since), NeverReplied: l.neverReplied(),
+		ForMS: ms(c.now.Mono - f.Since), NeverReplied: l.pings.NeverReplied(),
 	}
 }
 
@@ -50,7 +50,7 @@ func (c *Core) unreachableReason(m *master) refusal.Reason {
 	switch {
 	case e != nil:
 		return refusal.Quoted(e.Summary())
-	case i.link.neverReplied():
+	case i.link.pings.NeverReplied():
 		return refusal.NeverReplied{Master: c.replicaName(i.addr)}
 	}
 	return nil
@@ -61,7 +61,7 @@ func (c *Core) unreachableReason(m *master) refusal.Reason {
 func (c *Core) rootCause(m *master) refusal.Reason {
 	i := m.announcedInstance()
 	e := c.connectionError(i)
-	if i.link.neverReplied() || e != nil && e.SuggestsMisconfiguration() {
+	if i.link.pings.NeverReplied() || e != nil && e.SuggestsMisconfiguration() {
 		return c.unreachableReason(m)
 	}
 	return nil

@@ -35,9 +35,9 @@ func (w *wires) explanation() status.Explanation {
 // markServersReached records a valid PING reply for each master and replica, for tests that set the rest of the state directly.
 func markServersReached(c *Core) {
 	for _, m := range c.masters {
-		m.link.lastValidReply = c.now.Mono
+		m.link.pings.LastValidReply = c.now.Mono
 		for _, r := range m.replicas {
-			r.link.lastValidReply = c.now.Mono
+			r.link.pings.LastValidReply = c.now.Mono
 		}
 	}
 }

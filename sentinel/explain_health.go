@@ -73,7 +73,7 @@ func (c *Core) tlsFailures(m *master) (failures []diagnose.TLSFailure) {
 // downCause describes why m is SDOWN.
 func (c *Core) downCause(m *master) string {
 	d := diagnose.DownMaster{
-		Silence: m.link.silence(c), DownAfter: m.downAfter, NeverReplied: m.link.neverReplied(),
+		Silence: m.link.silence(c), DownAfter: m.downAfter, NeverReplied: m.link.pings.NeverReplied(),
 		IsReplaced: m.seed.isReplaced, HasOtherNode: m.shard != nil && m.shard.HasOtherNode(m.addr),
 		IsShutdownOverdue: m.shutdownDownTime() <= c.now.Mono, ShuttingDownFor: c.now.Mono - m.link.shutdown.SeenAt,
 		IsReplica: m.isLinkedSeed(), MasterHost: m.info.MasterHost, MasterPort: m.info.MasterPort,

@@ -28,7 +28,7 @@ func (c *Core) noteReconnected(l *link) {
 	if l.sdownUsers == 0 && l.silence(c) < health.LinkSilence {
 		return
 	}
-	isNewConnection := l.lastValidReply < l.cmd.upAt
+	isNewConnection := l.pings.LastValidReply < l.cmd.upAt
 	for _, i := range l.users {
 		// A slow member must not postpone a failover repeatedly. An old connection therefore counts
 		// only if a leader may be waiting for this reply (E-48).
@@ -54,7 +54,7 @@ func (c *Core) hasActiveLeader(m *master) bool {
 // retryMaster postpones the failover of an unresponsive master, and reports whether it did. If the master is
 // disconnected, it also connects immediately.
 func (c *Core) retryMaster(m *master) bool {
-	isReplying := m.connected() && c.now.Mono-m.link.lastReply < health.LinkSilence
+	isReplying := m.connected() && c.now.Mono-m.link.pings.LastReply < health.LinkSilence
 	// After the selection, the master's connection may hold its demotion (G-51). An automatic failover
 	// sends that only once the promotion is confirmed.
 	f := &m.failover

@@ -128,7 +128,7 @@ func (c *Core) redialForSelection(r *replica, began time.Duration) {
 		return
 	}
 	// A server that drops each new connection gets only one extra attempt.
-	lastAttemptWorked := r.link.lastValidReply > cn.dialedAt
+	lastAttemptWorked := r.link.pings.LastValidReply > cn.dialedAt
 	if cn.dialedAt < began || lastAttemptWorked {
 		c.allowDialNow(cn)
 	}

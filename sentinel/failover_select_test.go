@@ -121,7 +121,7 @@ func TestSelectionRedialsOncePerWorkingConnection(t *testing.T) {
 	redials := func(triedAt, repliedAt time.Duration) bool {
 		r.link.cmd.state = connClosed
 		r.link.cmd.dialedAt = triedAt
-		r.link.lastValidReply = repliedAt
+		r.link.pings.LastValidReply = repliedAt
 		r.link.interruptedAt = repliedAt
 		c.redialForSelection(r, electedAt)
 		return c.dialDue(&r.link.cmd) <= c.now.Mono

@@ -449,13 +449,13 @@ func TestDeadlinesThatHavePassed(t *testing.T) {
 			w.pass(100 * time.Millisecond)
 		}
 		require.True(t, l.isFull())
-		require.False(t, l.isPingPending)
+		require.False(t, l.pings.IsPending)
 		for _, s := range w.sent[w.to(7000, false)] {
 			if s.Cmds[0][0] == "X" && l.isFull() {
 				w.put(Answer{Tag: s.Tag, Value: resp.Status("OK")})
 			}
 		}
-		require.True(t, l.isPingPending, "now it has")
+		require.True(t, l.pings.IsPending, "now it has")
 	})
 }
 

@@ -63,7 +63,7 @@ func (i *instance) clientsDisconnected(at time.Duration) {
 // run another Sentinel's CLIENT KILL or stopped. The end of an unresponsive connection proves nothing.
 func (c *Core) noteConnectionClosed(cn *conn) {
 	l := cn.link
-	responding := cn.hasReplied && c.now.Mono-l.lastReply <= 2*c.params.PingPeriod
+	responding := cn.hasReplied && c.now.Mono-l.pings.LastReply <= 2*c.params.PingPeriod
 	if cn.pubsub {
 		responding = cn.lastMessageAt > cn.upAt && c.now.Mono-cn.lastMessageAt <= c.params.PublishPeriod
 	}

@@ -98,7 +98,7 @@ func TestPeersThatCannotSaveDoNotCountAsReady(t *testing.T) {
 	r := newShards(t, nil)
 	r.knowSettings()
 	m := r.c.clusters[0].shards[0]
-	r.c.globalConf.StrictDurability, m.link.lastValidReply = true, r.c.now.Mono+1
+	r.c.globalConf.StrictDurability, m.link.pings.LastValidReply = true, r.c.now.Mono+1
 	for k, p := range m.peers {
 		r.line("SENTINEL", "ACK", m.name, hostWord, p.runID, `{"not_saved":"read-only file system"}`)
 		require.Equal(t, k == 1, r.c.notReadyReason(m) == "2 other Sentinels cannot save a vote", r.c.notReadyReason(m))

@@ -40,7 +40,7 @@ func (r *lagRig) run(d time.Duration, each func(d status.Detail)) {
 		r.c.now.Mono += 100 * time.Millisecond
 		// The replica comes first, so its reply to a query that the master's reply triggers takes one step.
 		for _, i := range []*instance{&r.m.replicas[0].instance, &r.m.instance} {
-			i.link.lastOK = r.c.now.Mono
+			i.link.pings.LastOK = r.c.now.Mono
 			r.c.sendInfoIfDue(i, r.c.now.Mono)
 			text := fmt.Sprintf("role:master\nmaster_replid:a\nmaster_repl_offset:%d\n", r.written())
 			if i.replica != nil {

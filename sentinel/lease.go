@@ -127,7 +127,7 @@ func (c *Core) grantLease(m *master, holder string, serial int64, requested time
 		return 0, why
 	}
 	// The lease ends before any Sentinel can mark the master SDOWN, so it does not delay a failover.
-	granted = min(requested, m.announcedInstance().link.lastOK+m.downAfter/2-c.now.Mono)
+	granted = min(requested, m.announcedInstance().link.pings.LastOK+m.downAfter/2-c.now.Mono)
 	if granted < requested/minLeaseDivisor {
 		return 0, refusal.LeaseDown
 	}
@@ -188,7 +188,7 @@ func (m *master) usesLeases() bool {
 	if m.proxiedUntil == 0 || m.wantsSync() {
 		return m.wantsSync()
 	}
-	inContact := 1 + m.countPeersThat(func(p *peer) bool { return p.countsAsVoter() && p.link.lastValidReply > m.proxiedUntil })
+	inContact := 1 + m.countPeersThat(func(p *peer) bool { return p.countsAsVoter() && p.link.pings.LastValidReply > m.proxiedUntil })
 	return inContact == 1 || inContact < quorum.Need(m.voters(), m.options.Quorum)
 }
 

@@ -17,8 +17,8 @@ func TestProxiesAreForgottenOnlyInContactWithPeers(t *testing.T) {
 
 	w.c.now.Mono += 10 * proxyMemory
 	require.True(t, m.usesLeases(), "a partitioned Sentinel cannot tell whether the proxies are gone")
-	m.peers[0].link.lastValidReply = m.proxiedUntil - time.Second
+	m.peers[0].link.pings.LastValidReply = m.proxiedUntil - time.Second
 	require.True(t, m.usesLeases())
-	m.peers[0].link.lastValidReply = m.proxiedUntil + time.Second
+	m.peers[0].link.pings.LastValidReply = m.proxiedUntil + time.Second
 	require.False(t, m.usesLeases())
 }

@@ -23,7 +23,7 @@ func leased(t *testing.T) *rig {
 // pong delivers a PING reply from the master.
 func (r *rig) pong() {
 	l := r.c.byName["mm"].link
-	l.lastOK, l.isPingPending = r.now.Mono, false
+	l.pings.LastOK, l.pings.IsPending = r.now.Mono, false
 }
 
 // saved reports to the core that all state is saved.

@@ -11,6 +11,7 @@ import (
 	"gosentinel/sentinel/internal/clientpause"
 	"gosentinel/sentinel/internal/connerr"
 	"gosentinel/sentinel/internal/hello"
+	"gosentinel/sentinel/internal/liveness"
 	"gosentinel/sentinel/internal/names"
 	"gosentinel/sentinel/internal/pacing"
 	"gosentinel/sentinel/internal/pipeline"
@@ -69,16 +70,8 @@ type link struct {
 	pub       conn
 	hasPubSub bool // has a Pub/Sub connection
 
-	isPingPending     bool            // a PING has had no valid reply yet
-	pendingSince      time.Duration   // when the oldest such PING was sent
-	pendingStall      time.Duration   // Core.stalled at pendingSince
-	lastPing          time.Duration   // never makes a PING due immediately
-	lastOK            time.Duration   // the last valid PING reply, or restartClocks
-	okStall           time.Duration   // Core.stalled at lastOK
-	lastReply         time.Duration   // the last PING reply of any kind, or restartClocks
-	lastValidReply    time.Duration   // like lastOK, but restartClocks leaves it; 0 = no valid reply yet
+	pings             liveness.Pings  // the ping clocks
 	rtt               time.Duration   // smoothed; 0 = not known
-	pingOffset        time.Duration   // how much earlier than its period the next PING is sent
 	isMisconf         bool            // the last PING reply was MISCONF: the server cannot write to its disk
 	lacksPong         bool            // the last PING reply was not PONG
 	needsAuth         bool            // the last PING reply was NOAUTH

@@ -87,7 +87,7 @@ func (c *Core) sendGreeting(l *link, cn *conn) {
 		c.emitNow(&Send{Link: cn.id, Cmds: [][]string{{l.commandName("SUBSCRIBE"), helloChannel}}})
 		return
 	}
-	l.lastPing = never
+	l.pings.LastSent = never
 	c.ping(l)
 }
 
@@ -288,10 +288,10 @@ func (c *Core) closeConn(cn *conn) {
 // Rule: B-116 (except its 15 s), E-34.
 func (c *Core) reconnectTimedOutLink(i *instance) {
 	l := i.link
-	if l.cmd.state != connUp || !l.isPingPending {
+	if l.cmd.state != connUp || !l.pings.IsPending {
 		return
 	}
-	stillReplies := c.now.Mono-l.lastReply <= i.of.downAfter/2 // with errors, so the connection works
+	stillReplies := c.now.Mono-l.pings.LastReply <= i.of.downAfter/2 // with errors, so the connection works
 	justDialled := c.now.Mono-l.cmd.dialedAt < tickPeriod
 	if stillReplies || justDialled {
 		return
@@ -359,7 +359,7 @@ func (c *Core) closeStale(l *link) {
 // cmdStaleDue returns when the command connection is stale: it has reached a minimum age, and a PING has had no reply
 // for half of down-after.
 func (l *link) cmdStaleDue(c *Core) time.Duration {
-	if l.cmd.state != connUp || !l.isPingPending || l.awaitsVerdict() {
+	if l.cmd.state != connUp || !l.pings.IsPending || l.awaitsVerdict() {
 		return farAway
 	}
 	// Half of down-after leaves time to try a second connection before SDOWN.
@@ -370,7 +370,7 @@ func (l *link) cmdStaleDue(c *Core) time.Duration {
 			minAge = c.params.PingPeriod
 		}
 	}
-	return max(l.cmd.dialedAt+minAge, l.pendingSince+half, l.lastReply+half) + 1
+	return max(l.cmd.dialedAt+minAge, l.pings.PendingSince+half, l.pings.LastReply+half) + 1
 }
 
 // pubStaleDue returns when the Pub/Sub connection is stale. This Sentinel's own hellos arrive on it in every publish
@@ -402,6 +402,6 @@ func (c *Core) clearLocalDialError(l *link) {
 	}
 	l.hasLocalDialError = false
 	if l.sdownUsers == 0 {
-		l.isPingPending, l.pendingSince, l.pendingStall = true, c.now.Mono, c.totalStallTime
+		l.pings.BeginSilence(c.now.Mono, c.totalStallTime)
 	}
 }

@@ -1,13 +1,13 @@
 package sentinel
 
 import (
-	"cmp"
 	"fmt"
 	"time"
 
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/connerr"
+	"gosentinel/sentinel/internal/liveness"
 	"gosentinel/sentinel/internal/problems"
 )
 
@@ -125,27 +125,15 @@ func (c *Core) printableError(l *link, text string) string {
 	return problems.PrintableError(text, c.credentials(l.users[0]))
 }
 
-// neverReplied reports whether l has had no valid PING reply. Its lastOK is then the time at which
-// monitoring began, and must not be presented as that of a reply.
-func (l *link) neverReplied() bool { return l.lastValidReply == 0 }
-
 // unresponsiveFor returns the time since the last reply on l, or 0 unless a connection attempt
 // has failed or a PING is overdue. It is for display and has no effect on failure detection.
 //
 // Rule: O-31a.
 func (c *Core) unresponsiveFor(l *link) time.Duration {
-	// A new connection with TLS needs up to four round trips for its first reply.
-	allowed := time.Second + 4*l.rtt
-	if l.neverReplied() {
-		allowed = 3 * time.Second // the round-trip time is unknown
-	}
-	// An error reply leaves the PING pending, and the next PING follows a period later.
-	pendingSince := max(l.silentSince(c), l.errorReplyAt+c.params.PingPeriod)
-	isOverdue := l.isPingPending && pendingSince < c.now.Mono-allowed
-	if !l.failure.IsUnresponsive() && !isOverdue {
-		return 0
-	}
-	return max(time.Millisecond, c.now.Mono-max(cmp.Or(l.lastValidReply, l.lastOK), l.errorReplyAt))
+	return l.pings.UnresponsiveFor(c.now.Mono, liveness.Symptoms{
+		HasFailedDial: l.failure.IsUnresponsive(), SilentSince: l.silentSince(c), ErrorReplyAt: l.errorReplyAt,
+		RTT: l.rtt, PingPeriod: c.params.PingPeriod,
+	})
 }
 
 // recordConnectionEnd records why a command connection failed. The end of one that has had a reply
@@ -157,7 +145,7 @@ func (c *Core) recordConnectionEnd(cn *conn, end connerr.End) {
 	l := cn.link
 	l.failure.RecordEnd(c.now.Mono, end)
 	// +sdown reports the loss of an instance that has worked.
-	neverReachedMaster := l.users[0].kind == kindMaster && l.neverReplied()
+	neverReachedMaster := l.users[0].kind == kindMaster && l.pings.NeverReplied()
 	if neverReachedMaster && l.failure.MarkUnreachableLogged() {
 		c.logLine(event.LevelWarning, "Cannot connect to "+l.users[0].describe(c)+": "+l.failure.Text+". It has not replied since monitoring began")
 	}

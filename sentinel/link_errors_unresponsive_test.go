@@ -21,7 +21,7 @@ func shownUnresponsive(w *wires, port int) time.Duration {
 func replyToPings(w *wires, port int, delay time.Duration, v resp.Value) {
 	l := w.c.conns[w.to(port, false)].link
 	for range 5 {
-		for sent := l.lastPing; l.lastPing == sent; w.pass(10 * time.Millisecond) {
+		for sent := l.pings.LastSent; l.pings.LastSent == sent; w.pass(10 * time.Millisecond) {
 			require.Zero(w.t, shownUnresponsive(w, port))
 		}
 		w.pass(delay)

@@ -21,7 +21,7 @@ func (c *Core) takePhase(d time.Duration) time.Duration {
 
 // staggerPeriodicCommands makes the next PING, INFO and hellos of a new connection early, by a different offset for each link.
 func (c *Core) staggerPeriodicCommands(l *link) {
-	l.pingOffset = c.takePhase(l.pingPeriod(c))
+	l.pings.Offset = c.takePhase(l.pingPeriod(c))
 	for _, i := range l.users {
 		i.hellos.Stagger(c.takePhase(c.params.PublishPeriod))
 		c.staggerInfo(i)
@@ -39,11 +39,11 @@ func (c *Core) sendAheadUntil(i *instance) time.Duration {
 		return now
 	}
 	soon := now + l.batchWindow(c)
-	if l.lastPing == now {
+	if l.pings.LastSent == now {
 		return soon
 	}
 	hasCommandDue := min(c.infoDue(i), c.helloDue(i)) <= now
-	if hasCommandDue && !l.isPingPending && l.pingDue(c) <= soon {
+	if hasCommandDue && !l.pings.IsPending && l.pingDue(c) <= soon {
 		c.ping(l)
 		c.touch(l)
 		return soon

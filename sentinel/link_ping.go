@@ -7,20 +7,14 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/connerr"
+	"gosentinel/sentinel/internal/liveness"
 	"gosentinel/sentinel/internal/pacing"
 )
 
-// restartClocks resets the ping clocks to those of a new link. A PING is due immediately and already counts as pending,
-// so an instance that never connects becomes SDOWN after down-after.
-//
-// Rule: behaviour.md 3.1.
+// restartClocks resets the ping clocks to those of a new link, and discards the other evidence that its instance is down.
 func (c *Core) restartClocks(l *link) {
-	now := c.now.Mono
-	l.isPingPending = true
-	l.pendingSince, l.lastOK, l.lastReply = now, now, now
-	l.pendingStall, l.okStall = c.totalStallTime, c.totalStallTime
-	l.lastPing = never
-	l.reach.Reset(now)
+	l.pings.Restart(c.now.Mono, c.totalStallTime)
+	l.reach.Reset(c.now.Mono)
 	l.shutdown = health.ShutdownWait{}
 	c.touch(l)
 }
@@ -28,7 +22,7 @@ func (c *Core) restartClocks(l *link) {
 // backdateSilence backdates the silence of the master behind l to at least d. A switch restarts the ping clocks, so a new
 // master that is already down would otherwise delay the next failover by another down-after.
 func (c *Core) backdateSilence(l *link, d time.Duration) {
-	l.isPingPending, l.pendingSince = true, min(l.pendingSince, c.now.Mono-d)
+	l.pings.IsPending, l.pings.PendingSince = true, min(l.pings.PendingSince, c.now.Mono-d)
 	c.touch(l)
 	c.touch(l.users[0])
 }
@@ -69,16 +63,16 @@ func (l *link) pingDue(c *Core) time.Duration {
 	if l.cmd.state == connClosed {
 		return farAway
 	}
-	if l.lastPing == never {
+	if l.pings.LastSent == never {
 		return c.now.Mono
 	}
 	p := l.pingPeriod(c)
-	// A full link is treated like one with a pending PING. It sends none, so a deadline derived from lastReply alone
+	// A full link is treated like one with a pending PING. It sends none, so a deadline derived from the last reply alone
 	// would stay in the past.
-	if !l.isPingPending && !l.isFull() {
-		return c.alignDue(l, l.lastReply+p-min(l.pingOffset, p), p)
+	if !l.pings.IsPending && !l.isFull() {
+		return c.alignDue(l, l.pings.LastReply+p-min(l.pings.Offset, p), p)
 	}
-	return max(l.lastReply+p, l.lastPing+p/2)
+	return max(l.pings.LastReply+p, l.pings.LastSent+p/2)
 }
 
 // isFull reports whether l has so many pending commands that periodic ones must wait for a reply.
@@ -90,19 +84,11 @@ func (l *link) isFull() bool { return l.cmd.pending.Len() >= maxPending*len(l.us
 func (c *Core) ping(l *link) {
 	// Do not add to the backlog of an unresponsive instance. Record the attempt anyway, so that pingDue advances.
 	if l.isFull() {
-		l.lastPing = c.now.Mono
+		l.pings.LastSent = c.now.Mono
 		return
 	}
 	c.retryAuth(l)
-	// The first PING of a connection is not periodic, so it leaves the offset of staggerPeriodicCommands for the next one.
-	if l.lastPing != never {
-		l.pingOffset = 0
-	}
-	l.lastPing = c.now.Mono
-	// Silence counts from the oldest pending PING, so that repeating it does not postpone SDOWN (W-2).
-	if !l.isPingPending {
-		l.isPingPending, l.pendingSince, l.pendingStall = true, c.now.Mono, c.totalStallTime
-	}
+	l.pings.RecordSent(c.now.Mono, c.totalStallTime)
 	l.cmd.pending.Push(pending{tag: makeTag(l.cmd.id, pingNumber), kind: sendPing, inst: l.users[0], sentAt: c.now.Mono})
 	c.emitNow(l.pingSend())
 }
@@ -113,7 +99,7 @@ func (c *Core) ping(l *link) {
 // Rule: B-303, B-304, B-305.
 func (c *Core) handlePingReply(l *link, v resp.Value) {
 	now := c.now.Mono
-	l.lastReply = now
+	l.pings.LastReply = now
 	if l.reach.HasEvidence() {
 		l.reach.Reset(now)
 		c.touch(l)
@@ -153,9 +139,8 @@ func (c *Core) noteAlive(l *link, isPong bool) {
 	c.noteReconnected(l)       // a failover that lacked this replica or peer may succeed now
 	c.pollShutdown(l)          // a master that is shutting down still replies to PING, so only INFO shows its progress
 
-	l.rtt = pacing.SmoothRTT(l.rtt, now-l.lastPing)
-	l.isPingPending = false
-	l.lastOK, l.okStall, l.lastValidReply = now, c.totalStallTime, now
+	l.rtt = pacing.SmoothRTT(l.rtt, now-l.pings.LastSent)
+	l.pings.RecordValidReply(now, c.totalStallTime)
 	l.failure = connerr.Failure{}
 	c.touch(l) // the next PING is due later than a retry of this one was
 
@@ -183,24 +168,8 @@ func (c *Core) noteAlive(l *link, isPong bool) {
 // silence returns for how long the instance behind l has been unresponsive, or 0.
 func (l *link) silence(c *Core) time.Duration { return max(0, c.now.Mono-l.silentSince(c)) }
 
-// silentSince returns when the instance behind l became unresponsive, or farAway if it has not. That is the time of the
-// oldest pending PING or, if there is none and the link is disconnected, of the last valid reply. This Sentinel could
-// not read replies during its own stalls, so they are deducted, and one that caused TILT restarts the clock.
-//
-// Rule: B-310, R-18.
+// silentSince returns when the instance behind l became unresponsive, or farAway if it has not.
 func (l *link) silentSince(c *Core) time.Duration {
-	isResponsive := !l.isPingPending && l.cmd.state != connClosed
-	isLocalFault := l.hasLocalDialError && l.sdownUsers == 0 // a local error neither starts nor ends SDOWN
-	if isResponsive || isLocalFault {
-		return farAway
-	}
-	since, stall := l.lastOK, l.okStall
-	if l.isPingPending {
-		since, stall = l.pendingSince, l.pendingStall
-	}
-	since += c.totalStallTime - stall
-	if l.sdownUsers > 0 {
-		return since // a local stall must not end SDOWN
-	}
-	return max(since, c.pingClocksResetAt)
+	state := liveness.Link{IsClosed: l.cmd.state == connClosed, HasLocalError: l.hasLocalDialError, IsDown: l.sdownUsers > 0}
+	return l.pings.SilentSince(state, c.totalStallTime, c.pingClocksResetAt)
 }

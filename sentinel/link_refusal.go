@@ -30,7 +30,7 @@ func (c *Core) redialGap(cn *conn) time.Duration {
 	return pacing.Redial{
 		IsDown: m.sdown, IsAwaited: m.copies.waiting, ActsOnLoss: m.actsOnLoss(),
 		IsSyncInterrupted: m.wantsSync() && l.interruptedAt > cn.dialedAt,
-		IsRefusing:        l.refusals.Count > 0, RefusingFor: c.now.Mono - l.refusals.Since, SinceReply: c.now.Mono - l.lastOK,
+		IsRefusing:        l.refusals.Count > 0, RefusingFor: c.now.Mono - l.refusals.Since, SinceReply: c.now.Mono - l.pings.LastOK,
 		RefusedAfter: m.refusedAfter, WatchGap: l.refusals.WatchGap,
 	}.Gap(c.params.PingPeriod)
 }

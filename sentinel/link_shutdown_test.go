@@ -11,7 +11,7 @@ import (
 func TestSilenceDuringAShutdownIsNoLossForACompleteReplica(t *testing.T) {
 	c, m, r := linkedShard(t)
 	c.now.Mono += time.Minute
-	m.link.lastValidReply, r.infoAt = c.now.Mono, c.now.Mono
+	m.link.pings.LastValidReply, r.infoAt = c.now.Mono, c.now.Mono
 	m.info.ReplID, m.info.MasterOffset = "stream", 100
 	r.info.ReplID, r.info.Offset, r.info.LastIO = "stream", 100, 5*time.Second
 	require.Equal(t, 5*time.Second, r.missedBeforeFailure(), "a serving master may have written since its INFO")

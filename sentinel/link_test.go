@@ -258,11 +258,11 @@ func TestALostConnectionKeepsThePendingPing(t *testing.T) {
 	w.pong(6379)
 	w.pass(1050 * time.Millisecond)
 	m := w.c.byName["mm"]
-	require.True(t, m.link.isPingPending)
-	since := m.link.pendingSince
+	require.True(t, m.link.pings.IsPending)
+	since := m.link.pings.PendingSince
 	w.down(6379, false, false)
 	w.up(6379, false)
-	require.Equal(t, since, m.link.pendingSince)
+	require.Equal(t, since, m.link.pings.PendingSince)
 	w.pass(since + 2*time.Second - w.now.Mono)
 	require.False(t, m.sdown)
 	w.pass(1)
@@ -310,7 +310,7 @@ func TestPeersShareALink(t *testing.T) {
 	w.take(w.do("SENTINEL", "REMOVE", "m1"))
 	require.Equal(t, id, w.to(26379, false))
 	w.reply(26379, "PING", resp.Status("PONG"))
-	require.False(t, w.c.byName["m2"].peers[0].link.isPingPending, "a PING reply counts for the remaining user")
+	require.False(t, w.c.byName["m2"].peers[0].link.pings.IsPending, "a PING reply counts for the remaining user")
 	w.take(w.do("SENTINEL", "REMOVE", "m2"))
 	require.Zero(t, w.to(26379, false))
 }
@@ -361,8 +361,8 @@ func TestAcceptableReplies(t *testing.T) {
 		w.pass(50 * time.Millisecond)
 		w.reply(6379, "PING", tc.reply)
 		l := w.c.byName["mm"].link
-		require.Equal(t, !tc.ok, l.isPingPending, "%v", tc.reply)
-		require.Equal(t, w.now.Mono, l.lastReply, "%v", tc.reply)
+		require.Equal(t, !tc.ok, l.pings.IsPending, "%v", tc.reply)
+		require.Equal(t, w.now.Mono, l.pings.LastReply, "%v", tc.reply)
 	}
 }
 

@@ -81,10 +81,10 @@ func (c *Core) hostCheckDue(l *link) time.Duration {
 		return farAway
 	case l.acksCheckedOn != l.cmd.id:
 		return c.now.Mono // so that a system without the evidence is reported before an outage
-	case !l.isPingPending || m.sdown:
+	case !l.pings.IsPending || m.sdown:
 		return farAway
 	}
-	return max(l.reach.Next, l.pendingSince+c.reachTiming(m).Grace())
+	return max(l.reach.Next, l.pings.PendingSince+c.reachTiming(m).Grace())
 }
 
 // checkHost queries the kernel for unacknowledged data to a master whose PING is overdue. A host acknowledges data even
@@ -224,7 +224,7 @@ func (c *Core) hostProbeFailed(in LinkDown) {
 
 // timedOutWithMaster reports whether p may have been on the lost host of its master.
 func (p *peer) timedOutWithMaster() bool {
-	return p.of.isUnreachable() && !p.opinion.RepliedInOutage && p.link.lastReply < p.of.link.reach.Since
+	return p.of.isUnreachable() && !p.opinion.RepliedInOutage && p.link.pings.LastReply < p.of.link.reach.Since
 }
 
 // hostEvidence says what the master's host has shown that makes m down before down-after, as a value of

@@ -13,7 +13,7 @@ import (
 )
 
 func (c *Core) reachability(i *instance) status.Reachability {
-	return status.Reachability{NeverReplied: i.link.neverReplied(), ConnectionError: c.connectionError(i), UnresponsiveMS: ms(c.unresponsiveFor(i.link))}
+	return status.Reachability{NeverReplied: i.link.pings.NeverReplied(), ConnectionError: c.connectionError(i), UnresponsiveMS: ms(c.unresponsiveFor(i.link))}
 }
 
 // Overviews returns the summaries of at most n masters, starting at index from, in the order in which they were added.
@@ -48,7 +48,7 @@ func (c *Core) overview(m *master) status.Overview {
 		Address: c.replicaName(m.announcedAddr()), RunID: m.announcedInstance().runID, Epoch: uint64(m.configEpoch),
 		Replicas: len(m.replicas), Sentinels: len(m.peers) + 1, Usable: c.usableSentinels(m),
 		Needed: quorum.Need(m.voters(), m.options.Quorum), Quorum: m.options.Quorum,
-		LastPongMS: ms(c.now.Mono - m.link.lastOK), SwitchedAt: m.switched.wall, Maintenance: c.inMaintenance(m),
+		LastPongMS: ms(c.now.Mono - m.link.pings.LastOK), SwitchedAt: m.switched.wall, Maintenance: c.inMaintenance(m),
 		MaintenanceIneffective: c.inMaintenance(m) && !c.maintenanceEffective(m),
 		SDown:                  m.sdown, ODown: m.odown, Failing: m.failover.state != stateNone, LeaderEpoch: uint64(m.ballot.Epoch),
 		DownAfterMS: ms(m.options.DownAfter), TimeoutMS: ms(m.options.FailoverTimeout), ParallelSyncs: m.options.ParallelSyncs,
@@ -192,7 +192,7 @@ func (c *Core) followsCurrentMaster(r *replica) bool {
 func (c *Core) peerDetail(p *peer) status.PeerDetail {
 	x := status.PeerDetail{
 		Address: c.replicaName(p.addr), RunID: p.runID, Kind: p.programName(), State: p.stateName(),
-		PongAgeMS: ms(c.now.Mono - p.link.lastOK), HelloAgeMS: ms(c.now.Mono - p.helloReceivedAt), SaysDown: p.reportsDown(c), Counts: p.countsAsVoter(),
+		PongAgeMS: ms(c.now.Mono - p.link.pings.LastOK), HelloAgeMS: ms(c.now.Mono - p.helloReceivedAt), SaysDown: p.reportsDown(c), Counts: p.countsAsVoter(),
 	}
 	x.Reachability = c.reachability(&p.instance)
 	x.Flags = string(c.printer().flags(&p.instance).Append(nil))

@@ -28,7 +28,7 @@ func TestDetail(t *testing.T) {
 		m.head.ObserveMaster(&replication.Info{MasterOffset: 150})
 		x.lag.Query(m.head)
 		x.lag.Reply(x.info.Offset)
-		x.infoAt, x.link.lastOK, x.info.Priority, x.role = r.now.Mono, r.now.Mono, 100, replication.Replica
+		x.infoAt, x.link.pings.LastOK, x.info.Priority, x.role = r.now.Mono, r.now.Mono, 100, replication.Replica
 	}
 	m.peers[0].sdown = true
 	d, ok := r.c.Detail("mm")

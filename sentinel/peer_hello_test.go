@@ -267,7 +267,7 @@ func TestInfoRefusedIsAskedAgain(t *testing.T) {
 	asked := func(d time.Duration, ping, info resp.Value) (n int) {
 		for end := w.now.Mono + d; w.now.Mono < end; {
 			cmds := w.pass(50 * time.Millisecond)
-			if w.c.masters[0].link.isPingPending {
+			if w.c.masters[0].link.pings.IsPending {
 				cmds = append(cmds, w.reply(6379, "PING", ping)...)
 			}
 			if slices.Contains(cmds, "INFO") {

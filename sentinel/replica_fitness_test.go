@@ -18,7 +18,7 @@ func linkedShard(t *testing.T) (*Core, *master, *replica) {
 	m := r.c.clusters[0].shards[0]
 	m.role, m.sdown = replication.Master, false
 	x := m.replicas[0]
-	x.infoAt, x.link.lastOK, x.link.cmd.state, x.sdown = r.c.now.Mono, r.c.now.Mono, connUp, false
+	x.infoAt, x.link.pings.LastOK, x.link.cmd.state, x.sdown = r.c.now.Mono, r.c.now.Mono, connUp, false
 	x.role = replication.Replica
 	x.info = replication.Info{Role: replication.Replica, LinkUp: true, Offset: 10, Priority: 100, MasterHost: m.addr.IP, MasterPort: m.addr.Port}
 	return r.c, m, x

@@ -56,12 +56,12 @@ func tickStep(f *crowd) func() { return func() { f.c.Step(f.now, Tick{}) } }
 // pingStep is a PING that goes out and its PONG.
 func pingStep(f *crowd) func() {
 	l := f.someReplica().link
-	l.isPingPending = false
+	l.pings.IsPending = false
 	l.cmd.pending.Clear()
 	var pong Answer
 	var in Input
 	return func() {
-		l.lastPing = never
+		l.pings.LastSent = never
 		f.c.touch(l)
 		for _, e := range f.c.Step(f.now, Tick{}) {
 			if a, ok := e.Action.(*Send); ok && a.Link == l.cmd.id && a.Tag != pong.Tag {

@@ -334,7 +334,7 @@ var defects = []defect{
 		{"sentinel/lease.go", "if c.now.Mono >= c.leasedUntil(m) || v.epoch", "if true || v.epoch"},
 	}},
 	{name: "leases last however long the master has been silent", test: "TestWhenALeaseIsGranted", edits: []edit{
-		{"sentinel/lease.go", "granted = min(requested, m.announcedInstance().link.lastOK+m.downAfter/2-c.now.Mono)", "granted = requested"},
+		{"sentinel/lease.go", "granted = min(requested, m.announcedInstance().link.pings.LastOK+m.downAfter/2-c.now.Mono)", "granted = requested"},
 	}},
 	{name: "REMOVE and MONITOR end leases", test: "TestVotesWaitForLeases", edits: []edit{
 		{"sentinel/master_list.go", "leases:         c.leases[name],", "leases:         nil,"},
