@@ -29,8 +29,7 @@ func (c *Core) isOwnHelloAddress(ip, port []byte) bool {
 
 // noteOwnIP remembers the local IP of a connection. Without announce-ip, hellos carry that IP, so isOwnHelloAddress must know it.
 func (c *Core) noteOwnIP(ip string) {
-	known := hello.LocalIPs(c.localIPs)
-	if known.Add(ip) {
+	if c.localIPs.Add(ip) {
 		return
 	}
 	// Temporary IPv6 addresses and DHCP fill the table over time. Hellos carry only the IPs of open connections.
@@ -38,8 +37,8 @@ func (c *Core) noteOwnIP(ip string) {
 	for _, cn := range c.conns { // any order: the result is a set
 		inUse[cn.localIP] = true
 	}
-	known.KeepOnly(inUse)
-	known.Add(ip)
+	c.localIPs.KeepOnly(inUse)
+	c.localIPs.Add(ip)
 }
 
 // expireCloneWarning logs that the process with this Sentinel's run ID has stopped sending hellos.

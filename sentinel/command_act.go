@@ -11,6 +11,7 @@ import (
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/cmdargs"
+	"gosentinel/sentinel/internal/names"
 )
 
 const (
@@ -105,7 +106,7 @@ func (c *Core) resumePendingMonitors(in Resolved) {
 func (c *Core) finishMonitor(p *pendingMonitor, addr replication.Addr) {
 	c.monitors = slices.DeleteFunc(c.monitors, func(o *pendingMonitor) bool { return o == p })
 	c.unschedule(p)
-	isNameForbidden := !c.resolveHostnames && !isLiteral(p.host) // the setting can change during the lookup
+	isNameForbidden := !c.resolveHostnames && !names.IsIP(p.host) // the setting can change during the lookup
 	switch {
 	case addr.IP == "" || isNameForbidden:
 		c.replyError(p.id, cmdargs.InvalidAddress)

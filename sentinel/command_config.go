@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/wire/syntax"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/cmdargs"
+	"gosentinel/sentinel/internal/names"
 )
 
 // settings returns the current values of SENTINEL CONFIG.
@@ -82,7 +83,7 @@ func (c *Core) applySettings(change cmdargs.Change) {
 func (c *Core) savesHostNames(announce bool) bool {
 	named := false
 	for _, m := range c.masters {
-		m.eachInstance(func(i *instance) { named = named || !isLiteral(i.addr.Shown(announce)) })
+		m.eachInstance(func(i *instance) { named = named || !names.IsIP(i.addr.Shown(announce)) })
 	}
 	return named
 }

@@ -41,7 +41,7 @@ type Core struct {
 	announceIP        string
 	announcePort      int
 	announceChangedAt time.Duration          // when the announced address last changed; never if it has not
-	localIPs          map[string]bool        // local IPs of recent connections
+	localIPs          hello.LocalIPs         // local IPs of recent connections
 	clone             problems.RunIDConflict // detects another Sentinel with this run ID
 	helloStamps       hello.Stamps           // timestamps of signed hellos, which prevent replays
 	peerUser          string
@@ -117,7 +117,7 @@ func New(now Stamp, boot conf.State, seed uint64) (*Core, error) {
 		bootLeases:        never,
 		tiltState:         tiltState{lastTick: now.Mono, pingClocksResetAt: never},
 		announceChangedAt: never,
-		localIPs:          map[string]bool{},
+		localIPs:          hello.LocalIPs{},
 		disk:              disk.Tracker{BeganAt: never},
 		linkTable:         newLinkTable(),
 	}

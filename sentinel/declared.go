@@ -7,6 +7,7 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/names"
 	"gosentinel/sentinel/internal/problems"
 	"gosentinel/sentinel/status"
 )
@@ -53,7 +54,7 @@ func (c *Core) resolveDeclared(m *master, e conf.Endpoint) (replication.Addr, bo
 func (c *Core) isUndeclared(list conf.AddressList, addr replication.Addr) bool {
 	return list != "" && !slices.ContainsFunc(list.Endpoints(), func(e conf.Endpoint) bool {
 		declared, usable := c.cachedAddress(e.Host, e.Port)
-		mayResolveToIt := declared.IP == "" && isLiteral(addr.Host)
+		mayResolveToIt := declared.IP == "" && names.IsIP(addr.Host)
 		return !usable || mayResolveToIt || declared.Same(addr)
 	})
 }

@@ -25,8 +25,7 @@
 //  8. Peers adopt the configuration from the hello. The leader publishes +switch-master when
 //     the replicas have followed, or after one second (peer_hello.go, failover_switch.go).
 //
-// A file's name begins with its subject. Each subject declares the structs that hold its state, and only
-// its own files write them:
+// A file's name begins with its subject. Each subject owns its state, and only its own files write it:
 //
 //	api.go, core.go, deadlines.go     inputs, effects, the step and its scheduler
 //	master*.go, instance.go, info*.go monitored instances and their INFO

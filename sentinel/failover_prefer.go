@@ -12,9 +12,6 @@ import (
 // preferenceRanks ranks the values of the candidate setting, the best lowest. "normal" and no value rank 0.
 var preferenceRanks = map[string]int{"prefer": -1, "avoid": 1}
 
-// candidateNever is the value of the candidate setting for a replica that is never promoted.
-const candidateNever = "never"
-
 // candidateSetting returns the value of the candidate setting for r, or "".
 func (c *Core) candidateSetting(r *replica) string { return c.candidateSettingOf(&r.instance) }
 

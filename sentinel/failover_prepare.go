@@ -88,7 +88,9 @@ func (c *Core) queryOnce(p *preparation, i *instance) {
 
 // sendSwitchoverProbe tests whether i permits its command of a switchover.
 func (c *Core) sendSwitchoverProbe(i *instance) {
-	c.sendNow(&i.link.cmd, pending{kind: sendProbe, inst: i}, switchover.Probe(i.of.commandName, i.kind == kindMaster))
+	probe := switchover.Probe(i.kind == kindMaster)
+	probe[0] = i.of.commandName(probe[0])
+	c.sendNow(&i.link.cmd, pending{kind: sendProbe, inst: i}, probe)
 }
 
 // handleProbeReply records the reply of i to its probe in all preparations for its master. The probe is the same for each.

@@ -7,6 +7,7 @@ import (
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/quorum"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/names"
 	"gosentinel/sentinel/internal/pacing"
 )
 
@@ -176,7 +177,7 @@ func (c *Core) followsAlias(m *master, r *replica) bool {
 	}
 	// The address may be monitored in another group. The run ID identifies one process under both names.
 	at := replication.Addr{Host: r.info.MasterHost, Port: r.info.MasterPort}
-	if isLiteral(at.Host) {
+	if names.IsIP(at.Host) {
 		at.IP = at.Host
 	}
 	o := c.byAddr.Find(at)

@@ -3,7 +3,6 @@ package sentinel
 import (
 	"slices"
 
-	"gosentinel/conf"
 	"gosentinel/internal/base/invariant"
 	"gosentinel/internal/base/ordered"
 	"gosentinel/replication"
@@ -77,7 +76,7 @@ func (c *Core) resolve(host string, n *names.Entry[nameUsers]) {
 // Rule: B-1120, R-10.
 func (c *Core) refreshName(l *link) {
 	host := l.users[0].addr.Host
-	if !c.resolveHostnames || isLiteral(host) {
+	if !c.resolveHostnames || names.IsIP(host) {
 		return
 	}
 	ip := c.ipOrStartLookup(host)
@@ -137,7 +136,7 @@ func allConnected(n *names.Entry[nameUsers]) bool {
 // must follow every change of an instance's host. An IP literal has no entry.
 func (c *Core) bindName(i *instance) {
 	c.unbindName(i)
-	if isLiteral(i.addr.Host) {
+	if names.IsIP(i.addr.Host) {
 		return
 	}
 	if n := c.names.Find(i.addr.Host); n != nil {
@@ -232,11 +231,11 @@ func (c *Core) mergeReplicas(m *master) {
 	m.replicaIPChanged = false
 	for k := 0; k < len(m.replicas); k++ {
 		keep := m.replicas[k]
-		if !isLiteral(keep.addr.Host) {
+		if !names.IsIP(keep.addr.Host) {
 			continue
 		}
 		for _, named := range m.replicas {
-			if named == keep || isLiteral(named.addr.Host) || !named.addr.Same(keep.addr) {
+			if named == keep || names.IsIP(named.addr.Host) || !named.addr.Same(keep.addr) {
 				continue
 			}
 			duplicate := named
@@ -258,12 +257,6 @@ func (c *Core) mergeReplicas(m *master) {
 			break
 		}
 	}
-}
-
-// isLiteral reports whether a host is an IP, not a name.
-func isLiteral(host string) bool {
-	_, ok := conf.CanonicalIP(host)
-	return ok
 }
 
 // endpointText is an address as scripts and events show it.

@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/names"
 )
 
 // A name can have a different IP on each host. Debian resolves a host's own name to 127.0.1.1, and a cloud
@@ -54,7 +55,7 @@ func (p *peer) ipOf(a replication.Addr) string {
 		return ""
 	}
 	ip := ips[strings.ToLower(a.Host)]
-	if !isLiteral(ip) || isLoopback(ip) {
+	if !names.IsIP(ip) || isLoopback(ip) {
 		return ""
 	}
 	// The report is outdated if this Sentinel has seen the name leave that IP, or has another server there.

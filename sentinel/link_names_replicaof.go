@@ -52,7 +52,7 @@ func (m *master) anyConnectedName(matches func(*names.Entry[nameUsers]) bool) bo
 // IP is lasting and known to work from i.
 func (c *Core) replicaofHost(i *instance, to replication.Addr) string {
 	m, shown := i.of, to.Shown(c.announceHostnames)
-	if isLiteral(to.Host) || !m.mayFollowIPs() {
+	if names.IsIP(to.Host) || !m.mayFollowIPs() {
 		return shown
 	}
 	// FAILOVER has connected the old master by name, and writes may be waiting for that link.
@@ -76,7 +76,7 @@ func (c *Core) switchesWithoutDNS(m *master) bool { return m.mayFollowIPs() && c
 // switchoverHost is the host with which a switchover without FAILOVER points the master to r. listed is
 // the host under which the master lists r.
 func (c *Core) switchoverHost(r *replica, listed string) string {
-	if isLiteral(listed) || !r.of.mayFollowIPs() {
+	if names.IsIP(listed) || !r.of.mayFollowIPs() {
 		return listed
 	}
 	return c.replicaofHost(&r.of.instance, r.addr)
@@ -95,7 +95,7 @@ func (c *Core) awaitsDNSCheck(m *master) bool {
 // no known server.
 func (r *replica) followsDeadIP() bool {
 	m, in := r.of, &r.info
-	if m.boundName == nil || in.MasterPort != m.addr.Port || !isLiteral(in.MasterHost) || !m.mayFollowIPs() {
+	if m.boundName == nil || in.MasterPort != m.addr.Port || !names.IsIP(in.MasterHost) || !m.mayFollowIPs() {
 		return false
 	}
 	// A Sentinel that knows only a loopback IP of the master cannot know which other IP is right.
@@ -122,7 +122,7 @@ func (c *Core) needsMasterIP(m *master, r *replica) bool {
 		return false
 	}
 	// Only the Sentinel on the replica's host knows which IP works from there. Another one may have guessed.
-	if isLiteral(in.MasterHost) {
+	if names.IsIP(in.MasterHost) {
 		return !in.LinkUp && c.isLocal(&r.instance) && !m.addr.HasIP(in.MasterHost)
 	}
 	if !in.LinkUp {
@@ -144,7 +144,7 @@ func (c *Core) considerFollowingByIP(m *master, r *replica) {
 		return
 	}
 	ip := c.replicaofHost(&r.instance, m.addr)
-	isNewIP := isLiteral(ip) && ip != r.info.MasterHost
+	isNewIP := names.IsIP(ip) && ip != r.info.MasterHost
 	if !isNewIP || !c.mayTouchLink(m, r) || !c.ensureSafeToRedial(m, r) {
 		return
 	}
@@ -157,7 +157,7 @@ func (c *Core) considerFollowingByIP(m *master, r *replica) {
 // mayBeUnresolvedService reports whether a is an IP, and a declared server's Service has none yet. The IP may then be
 // that of a member, so the callers wait for the lookup before they probe it as an unknown server.
 func (c *Core) mayBeUnresolvedService(m *master, a replication.Addr) bool {
-	return isLiteral(a.Host) && slices.ContainsFunc(m.options.Servers.Endpoints(), func(e conf.Endpoint) bool {
+	return names.IsIP(a.Host) && slices.ContainsFunc(m.options.Servers.Endpoints(), func(e conf.Endpoint) bool {
 		return membership.IsServiceName(e.Host) && c.names.IP(e.Host) == ""
 	})
 }

@@ -160,7 +160,7 @@ func (c *Core) handleAnswer(in *Answer) {
 		c.handleServerProbeReply(in)
 		return
 	}
-	// Read this before take shortens the queue.
+	// Read this before takePending shortens the queue.
 	full := cn.link.isFull()
 	p, ok := cn.takePending(in.Tag)
 	if !ok {

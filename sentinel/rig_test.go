@@ -13,6 +13,7 @@ import (
 	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/names"
 )
 
 // rig drives one Core by hand, on virtual time.
@@ -114,7 +115,7 @@ func requireNames(t *testing.T, c *Core) {
 	}
 	for _, m := range c.masters {
 		m.eachInstance(func(i *instance) {
-			if n := c.names.Find(i.addr.Host); n != nil && !isLiteral(i.addr.Host) {
+			if n := c.names.Find(i.addr.Host); n != nil && !names.IsIP(i.addr.Host) {
 				require.True(t, i.boundName == n, "%s does not bear its name", i.name)
 				bearers--
 			}

@@ -72,7 +72,7 @@ func (c *Core) settingNameResolved(n *names.Entry[nameUsers]) {
 func (c *Core) mayBeExcluded(r *replica) bool {
 	return slices.ContainsFunc(r.of.options.Candidates, func(p conf.Pair) bool {
 		host, port := names.CandidateHost(p)
-		return p.Value == candidateNever && port == itoa(r.addr.Port) && c.names.AwaitsFirstLookup(host)
+		return p.Value == names.CandidateNever && port == itoa(r.addr.Port) && c.names.AwaitsFirstLookup(host)
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/internal/names"
 	"gosentinel/sentinel/internal/refusal"
 )
 
@@ -194,12 +195,12 @@ func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 		s.Stopped = !r.connected() && r.link.refusals.Count > 0
 		s.Incomplete = c.isIncomplete(&r.instance)
 		s.StaleFile = r.hasOutdatedFiles()
-		s.Unwanted = c.candidateSetting(r) == candidateNever && !r.process.doubt.stayedOut
+		s.Unwanted = c.candidateSetting(r) == names.CandidateNever && !r.process.doubt.stayedOut
 		s.Rejecting, s.StoppedGroup = r.isRejecting(), r.process.doubt.rejections.StoppedGroup
 		s.FlushesEarly = r.process.fitness.EarlyFlush != ""
 		s.Stalled = slices.ContainsFunc(stalled, s.Addr.Same)
 		// A member must be promotable and reconfigurable, and each role change runs CLIENT KILL.
-		s.Excluded = c.candidateSetting(r) == candidateNever || c.mustNotReconfigure(r) || r.isClusterNode() || r.process.fitness.KillDenied
+		s.Excluded = c.candidateSetting(r) == names.CandidateNever || c.mustNotReconfigure(r) || r.isClusterNode() || r.process.fitness.KillDenied
 		servers = append(servers, s)
 	}
 	return servers

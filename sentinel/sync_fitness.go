@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/internal/names"
 	"gosentinel/sentinel/internal/problems"
 )
 
@@ -88,7 +89,7 @@ func (c *Core) unfitServer(m *master, counts func(*instance) bool) (unfit *diagn
 
 // mayJoin reports whether i is the master or a replica that the operator wants as a member.
 func (c *Core) mayJoin(i *instance) bool {
-	return i.replica == nil || i.info.Priority != 0 && c.candidateSetting(i.replica) != candidateNever
+	return i.replica == nil || i.info.Priority != 0 && c.candidateSetting(i.replica) != names.CandidateNever
 }
 
 // serverDenyingBarrier returns the address of the first possible member that denies this Sentinel's login

@@ -6,6 +6,7 @@ import (
 	"gosentinel/internal/rules/failback"
 	"gosentinel/internal/rules/membership"
 	"gosentinel/replication"
+	"gosentinel/sentinel/internal/names"
 )
 
 // A failover can promote a server that the operator does not prefer. In synchronous mode it promotes
@@ -56,7 +57,7 @@ func (m *master) setPriority(addr replication.Addr, priority int) {
 // left the master on a less preferred server, and which replica a failback should choose. Data and health play no part.
 func (c *Core) placement(i *instance) failback.Placement {
 	p := failback.Placement{Preference: preferenceRanks[c.candidateSettingOf(i)], Zone: c.zoneRank(i), IsPriorityUnknown: true}
-	if c.candidateSettingOf(i) == candidateNever {
+	if c.candidateSettingOf(i) == names.CandidateNever {
 		p.Preference = preferenceRanks["avoid"] + 1 // the worst rank, so any promotable server outranks such a master
 	}
 	// The stored priority is used because a master's INFO has none. It stays unknown if none was ever stored.

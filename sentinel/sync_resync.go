@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/names"
 )
 
 // A replica's offset can overstate its data in two ways that only its history shows.
@@ -63,7 +64,7 @@ func (c *Core) observeCopyIntegrity(r *replica) {
 	if m.wantsSync() {
 		c.observeRejections(r)
 		isOut := doubt.stayedOut || (m.synchronous() && !m.sync.record.HasProcess(in.RunID))
-		doubt.stayedOut = isOut && c.candidateSetting(r) == candidateNever
+		doubt.stayedOut = isOut && c.candidateSetting(r) == names.CandidateNever
 	}
 	if !m.wantsSync() || in.Role != replication.Replica {
 		return

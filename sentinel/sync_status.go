@@ -9,6 +9,7 @@ import (
 	"gosentinel/quorum"
 	"gosentinel/sentinel/event"
 	"gosentinel/sentinel/internal/diagnose"
+	"gosentinel/sentinel/internal/names"
 	"gosentinel/sentinel/internal/problems"
 	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
@@ -63,7 +64,7 @@ func (c *Core) syncStatus(m *master) status.SyncStatus {
 func (c *Core) syncRisk(m *master, members diagnose.SyncMembers, listed []status.SyncMember) (risk string, isOnlySpare bool) {
 	risks := diagnose.SyncRisks{Members: members, MasterInfo: &m.info, Unfit: c.unfitServer(m, func(i *instance) bool { return m.sync.isMember(i.addr) })}
 	isNeverPromoted := func(r *replica) bool {
-		return members.Record.HasProcess(r.runID) && c.candidateSetting(r) == candidateNever
+		return members.Record.HasProcess(r.runID) && c.candidateSetting(r) == names.CandidateNever
 	}
 	if k := slices.IndexFunc(m.replicas, isNeverPromoted); k >= 0 {
 		risks.NeverPromoted = m.replicas[k].name

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// Clients learn of a new master only from +switch-master, whoever led the failover.
+// Clients learn of a new master only from +switch-master, regardless of which Sentinel led the failover.
 func TestOnlySwitchMasterIsASwitch(t *testing.T) {
 	for typ := range typeCount {
 		assert.Equal(t, typ.Name() == "+switch-master", typ.IsSwitch(), typ.Name())

@@ -8,6 +8,9 @@ import (
 	"gosentinel/replication"
 )
 
+// CandidateNever is the value of the candidate setting for a replica that is never promoted.
+const CandidateNever = "never"
+
 // CandidateSetting returns the value that the candidate lines give the server at a, or "". If several lines match,
 // "never" wins, then the line with the host by which the server is known, then the first.
 //
@@ -16,7 +19,7 @@ func (c *Cache[U]) CandidateSetting(lines []conf.Pair, a replication.Addr) (word
 	for _, p := range lines {
 		switch host, _ := CandidateHost(p); {
 		case !c.IsCandidate(p, a):
-		case p.Value == "never":
+		case p.Value == CandidateNever:
 			return p.Value
 		case word == "" || strings.EqualFold(host, a.Host):
 			word = p.Value

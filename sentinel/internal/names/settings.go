@@ -18,7 +18,7 @@ import (
 
 // IsHostName reports whether the key of a zone-of line, or the host of a candidate, is
 // neither an IP nor a network.
-func IsHostName(host string) bool { return !strings.Contains(host, "/") && !isLiteral(host) }
+func IsHostName(host string) bool { return !strings.Contains(host, "/") && !IsIP(host) }
 
 // CandidateHost splits the key of a candidate line, which conf has validated.
 func CandidateHost(p conf.Pair) (host, port string) {
@@ -68,7 +68,8 @@ func (c *Cache[U]) AwaitsFirstLookup(host string) bool {
 	return IsHostName(host) && len(c.entries) < MaxEntries
 }
 
-func isLiteral(host string) bool {
+// IsIP reports whether a host is an IP, not a name.
+func IsIP(host string) bool {
 	_, ok := conf.CanonicalIP(host)
 	return ok
 }

@@ -19,11 +19,11 @@ const (
 // fail.
 //
 // Rule: G-12.
-func Probe(rename replication.Rename, isMaster bool) []string {
+func Probe(isMaster bool) []string {
 	if isMaster {
-		return []string{rename("FAILOVER"), "TIMEOUT", "0"}
+		return []string{"FAILOVER", "TIMEOUT", "0"}
 	}
-	return []string{rename("REPLCONF"), "GETACK"}
+	return []string{"REPLCONF", "GETACK"}
 }
 
 // RefusesAck reports whether a replica's reply to its probe shows that it rejects REPLCONF GETACK.

@@ -1,7 +1,6 @@
 package switchover
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -139,8 +138,8 @@ func TestObstacle(t *testing.T) {
 
 // Rule: G-12, G-17.
 func TestProbeAndDefaultTimeout(t *testing.T) {
-	assert.Equal(t, []string{"failover", "TIMEOUT", "0"}, Probe(strings.ToLower, true))
-	assert.Equal(t, []string{"replconf", "GETACK"}, Probe(strings.ToLower, false))
+	assert.Equal(t, []string{"FAILOVER", "TIMEOUT", "0"}, Probe(true))
+	assert.Equal(t, []string{"REPLCONF", "GETACK"}, Probe(false))
 	for _, tc := range []struct {
 		reply           string
 		downAfter, want time.Duration
