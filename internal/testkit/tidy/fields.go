@@ -1,9 +1,14 @@
 package tidy
 
 import (
+	"fmt"
 	"go/ast"
+	"go/importer"
 	"go/token"
 	"go/types"
+	"io"
+	"os"
+	"os/exec"
 	"path"
 	"slices"
 	"strings"
@@ -12,11 +17,22 @@ import (
 // sharedStructs are the structs of the core that hold the state of many subjects.
 var sharedStructs = []string{"Core", "master", "instance", "replica", "peer"}
 
-// A fieldKey identifies a field of the core. If its type is a struct of another
-// package, each part of it that is assigned separately counts as a field too.
-type fieldKey struct {
-	field *types.Var
-	part  string // such as ".Quorum"; "" = the whole field
+// coreImporter returns an importer of the core's dependencies in the repository at root.
+// The go command inherits the build flags in the environment, so it reuses the build cache.
+func coreImporter(root string) (types.Importer, error) {
+	cmd := exec.Command("go", "list", "-C", root, "-export", "-deps", "-f", "{{.ImportPath}}={{.Export}}", "./sentinel")
+	cmd.Stderr = os.Stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("list the export data of the core's dependencies: %w", err)
+	}
+	exports := make(map[string]string)
+	for line := range strings.Lines(string(out)) {
+		pkg, file, _ := strings.Cut(strings.TrimSpace(line), "=")
+		exports[pkg] = file
+	}
+	lookup := func(pkg string) (io.ReadCloser, error) { return os.Open(exports[pkg]) }
+	return importer.ForCompiler(token.NewFileSet(), "gc", lookup), nil
 }
 
 // FieldWriters reports writes to a field of the core outside the subject that owns it.
@@ -24,46 +40,51 @@ type fieldKey struct {
 //
 // It checks the shared structs, link, and the structs that they contain by value.
 // A field belongs to the subject that declares its struct. A field of a shared
-// struct itself may belong to any subject, but only to one.
+// struct itself, or of an imported struct or one within it, belongs to its main
+// writer. Fields are identified by their declaration, so all values of a type
+// have the same owners.
 //
 // A write is an assignment to a field or an element of it, a delete or clear, or
 // taking the address of a field of a basic type, such as a duration. Replacing a
-// whole struct also writes those of its fields that are assigned separately
-// somewhere. Initialization is exempt: composite literals, and what a function
-// named New or new… writes through its local variables.
-func (t *Tree) FieldWriters() (found []string) {
+// whole struct of the core also writes those of its fields that are assigned
+// separately somewhere. Local copies are exempt, and so is initialization: composite
+// literals, and what a function named New or new… writes through its local variables.
+// Writes in other packages, such as in the methods of an imported struct, are not seen.
+func (t *Tree) FieldWriters(imports types.Importer) (found []string) {
 	var files []*File
 	for _, f := range t.Go {
 		if f.Package() == "sentinel" && !f.IsTest() {
 			files = append(files, f)
 		}
 	}
-	info := t.resolve("sentinel", files)
+	info := t.resolve("sentinel", files, imports)
 	checked, shared := checkedFields(files, info)
-	writes := make(map[fieldKey][]ast.Expr)
+	writes := make(map[*types.Var][]ast.Expr)
 	replacements := make(map[*types.Var][]ast.Expr)
-	var keys []fieldKey // in the order of their first writes
+	var fields []*types.Var // in the order of their first writes
 	for _, x := range writtenIn(files, info) {
-		if key := fieldWritten(x, info); checked[key.field] {
-			if writes[key] == nil {
-				keys = append(keys, key)
+		if v := fieldWritten(x, info); checked[v] {
+			if writes[v] == nil {
+				fields = append(fields, v)
 			}
-			writes[key] = append(writes[key], x)
+			writes[v] = append(writes[v], x)
 		}
 		if _, isVariable := x.(*ast.Ident); !isVariable {
 			for _, v := range fieldsOf(info.TypeOf(x)) {
-				replacements[v] = append(replacements[v], x)
+				if !isImported(v) {
+					replacements[v] = append(replacements[v], x)
+				}
 			}
 		}
 	}
-	for _, key := range keys {
-		owner := t.subject(key.field.Pos())
-		if shared[key.field] {
-			owner = t.mainWriter(writes[key])
+	for _, v := range fields {
+		owner := t.mainWriter(writes[v])
+		if !shared[v] {
+			owner = t.subject(v.Pos())
 		}
-		for _, x := range slices.Concat(writes[key], replacements[key.field]) {
+		for _, x := range slices.Concat(writes[v], replacements[v]) {
 			if t.subject(x.Pos()) != owner {
-				found = append(found, t.at(x, "field %s may be written only in %s*.go", key.field.Name()+key.part, owner))
+				found = append(found, t.at(x, "field %s may be written only in %s*.go", v.Name(), owner))
 			}
 		}
 	}
@@ -88,14 +109,14 @@ func (t *Tree) mainWriter(writes []ast.Expr) (owner string) {
 	return owner
 }
 
-// checkedFields returns all fields that are checked, and those of the shared structs themselves.
+// checkedFields returns all fields that are checked, and those that belong to their main writer.
 func checkedFields(files []*File, info *types.Info) (checked, shared map[*types.Var]bool) {
 	checked, shared = make(map[*types.Var]bool), make(map[*types.Var]bool)
 	var add func(typ types.Type, isShared bool)
 	add = func(typ types.Type, isShared bool) {
 		for _, v := range fieldsOf(typ) {
-			checked[v], shared[v] = true, shared[v] || isShared
-			add(v.Type(), false)
+			checked[v], shared[v] = true, shared[v] || isShared || isImported(v)
+			add(v.Type(), isImported(v))
 		}
 	}
 	for _, f := range files {
@@ -110,7 +131,10 @@ func checkedFields(files []*File, info *types.Info) (checked, shared map[*types.
 	return checked, shared
 }
 
-// fieldsOf returns nil unless typ is a struct of the core; imports are not resolved.
+// isImported reports whether the field is declared outside the core.
+func isImported(v *types.Var) bool { return v.Pkg().Path() != module+"sentinel" }
+
+// fieldsOf returns nil unless typ is a struct.
 func fieldsOf(typ types.Type) []*types.Var {
 	if typ == nil {
 		return nil
@@ -148,7 +172,7 @@ func writtenBy(n ast.Node, info *types.Info) []ast.Expr {
 		return []ast.Expr{n.X}
 	case *ast.UnaryExpr:
 		if typ := info.TypeOf(n.X); n.Op == token.AND && typ != nil {
-			if b, ok := typ.Underlying().(*types.Basic); ok && b.Kind() != types.Invalid {
+			if _, ok := typ.Underlying().(*types.Basic); ok {
 				return []ast.Expr{n.X}
 			}
 		}
@@ -162,35 +186,31 @@ func writtenBy(n ast.Node, info *types.Info) []ast.Expr {
 
 // isLocal reports whether x is part of a struct that fn has copied or is constructing.
 func isLocal(x ast.Expr, fn *ast.FuncDecl, info *types.Info) bool {
-	depth := 0
+	isCopy := true
 	for field, ok := x.(*ast.SelectorExpr); ok; field, ok = x.(*ast.SelectorExpr) {
 		x = field.X
-		depth++
+		isCopy = isCopy && fieldsOf(info.TypeOf(x)) != nil
 	}
 	name, _ := x.(*ast.Ident)
 	v := info.Uses[name]
 	if v == nil || fn == nil {
 		return false
 	}
-	isCopy := depth == 1 && fieldsOf(v.Type()) != nil
 	isConstructor := fn.Name.Name == "New" || strings.HasPrefix(fn.Name.Name, "new")
-	return isCopy || isConstructor && v.Pos() > fn.Body.Pos()
+	isSavedForm := v.Type().String() == "*"+module+"conf.Master" // it embeds a copy of the options
+	return isCopy || isSavedForm || isConstructor && v.Pos() > fn.Body.Pos()
 }
 
-// fieldWritten returns the field that x is, or is an element or part of; the zero key if there is none.
-func fieldWritten(x ast.Expr, info *types.Info) fieldKey {
+// fieldWritten returns the field that x is, or is an element of; nil if there is none.
+func fieldWritten(x ast.Expr, info *types.Info) *types.Var {
 	switch x := x.(type) {
 	case *ast.ParenExpr:
 		return fieldWritten(x.X, info)
 	case *ast.IndexExpr:
 		return fieldWritten(x.X, info)
 	case *ast.SelectorExpr:
-		if v, ok := info.Uses[x.Sel].(*types.Var); ok {
-			return fieldKey{field: v}
-		}
-		key := fieldWritten(x.X, info) // its type is imported
-		key.part += "." + x.Sel.Name
-		return key
+		v, _ := info.Uses[x.Sel].(*types.Var)
+		return v
 	}
-	return fieldKey{}
+	return nil
 }

@@ -44,10 +44,16 @@ type master struct {
 type opinion struct{ down bool }
 
 func judge(m *master) { m.odown, m.opinion.down, m.options.Quorum = true, true, 1 }
+
+func saved() *conf.Master { return new(conf.Master) }
+
+func tune(m *master) { o := &m.options; o.ParallelSyncs = 1; o.ParallelSyncs++ }
 `
 
 // Rule: S2.9.
 func TestFieldWriters(t *testing.T) {
+	imports, err := coreImporter("../../..")
+	require.NoError(t, err)
 	const signature = "func f(l *link, m *master, u *unrelated) "
 	for _, tc := range []struct {
 		name, file, code string
@@ -62,13 +68,21 @@ func TestFieldWriters(t *testing.T) {
 		{"whole struct", "peer.go", signature + "{ m.opinion = opinion{} }", "down", "detect"},
 		{"whole struct through a pointer", "peer.go", "func f(c *conn) { *c = conn{} }", "up", "link"},
 		{"embedded struct of another subject", "link_ping.go", signature + "{ l.down = false }", "down", "detect"},
-		{"part of an imported struct", "peer.go", signature + "{ m.options.Quorum = 1 }", "options.Quorum", "detect"},
+		{"part of an imported struct", "peer.go", signature + "{ m.options.Quorum = 1 }", "Quorum", "detect"},
+		{"imported field through a pointer", "link_ping.go", signature + "{ o := &m.options; o.Quorum = 1 }", "Quorum", "detect"},
+		{"imported field whose owner uses a pointer", "auth.go", signature + "{ m.options.ParallelSyncs = 1 }", "ParallelSyncs", "detect"},
+		{"imported field through pointers only", "auth.go", signature + "{ o := &m.options; o.ParallelSyncs = 1 }", "ParallelSyncs", "detect"},
 		{"second writer of a shared struct's field", "peer.go", signature + "{ m.odown = false }", "odown", "detect"},
 		{"parameter of a constructor", "peer.go", "func newPeer(l *link) { l.n = 1 }", "n", "link"},
 
 		{"same subject", "link_ping.go", signature + "{ l.n++ }", "", ""},
 		{"only writer of a shared struct's field", "peer.go", signature + "{ m.unwritten = true }", "", ""},
 		{"other part of an imported struct", "peer.go", signature + "{ m.options.DownAfter = 1 }", "", ""},
+		{"only writer of an imported field", "peer.go", signature + "{ o := &l.options; o.DownAfter = 1 }", "", ""},
+		{"local copy of an imported struct", "peer.go", signature + "{ o := m.options; o.Quorum = 1 }", "", ""},
+		{"nested field of a local copy", "peer.go", signature + "{ c := *m; c.options.Quorum = 1 }", "", ""},
+		{"saved form", "peer.go", signature + "{ s := saved(); s.Quorum = 1 }", "", ""},
+		{"whole imported struct", "peer.go", signature + "{ m.options = l.options }", "", ""},
 		{"address of an imported struct", "peer.go", signature + "{ _ = &l.options }", "", ""},
 		{"struct outside the checked ones", "peer.go", signature + "{ u.n++ }", "", ""},
 		{"local copy", "peer.go", signature + "{ c := l.cmd; c.up = true }", "", ""},
@@ -84,7 +98,7 @@ func TestFieldWriters(t *testing.T) {
 			if tc.field != "" {
 				want = []string{"sentinel/" + tc.file + ":2: field " + tc.field + " may be written only in " + tc.owner + "*.go"}
 			}
-			require.Equal(t, want, tree.FieldWriters())
+			require.Equal(t, want, tree.FieldWriters(imports))
 		})
 	}
 }

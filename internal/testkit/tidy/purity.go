@@ -35,7 +35,7 @@ func (t *Tree) Purity() (found []string) {
 		}
 	}
 	for _, dir := range slices.Sorted(maps.Keys(byDir)) {
-		info := t.resolve(dir, byDir[dir])
+		info := t.resolve(dir, byDir[dir], noImports{})
 		for _, f := range byDir[dir] {
 			found = append(found, t.impurities(f, info)...)
 		}
@@ -43,16 +43,15 @@ func (t *Tree) Purity() (found []string) {
 	return found
 }
 
-// resolve tells what the names in a package stand for, as far as it can be
-// known without looking into other packages.
-func (t *Tree) resolve(dir string, files []*File) *types.Info {
+// resolve type-checks a package, as far as the importer allows.
+func (t *Tree) resolve(dir string, files []*File, imports types.Importer) *types.Info {
 	info := &types.Info{Uses: make(map[*ast.Ident]types.Object), Types: make(map[ast.Expr]types.TypeAndValue)}
 	var syntax []*ast.File
 	for _, f := range files {
 		syntax = append(syntax, f.Syntax)
 	}
-	cfg := types.Config{Importer: noImports{}, Error: func(error) {}}
-	// The error is the first of those that come of importing nothing.
+	cfg := types.Config{Importer: imports, Error: func(error) {}}
+	// Errors are expected if the importer leaves imports unresolved.
 	_, _ = cfg.Check(module+dir, t.Set, syntax, info)
 	return info
 }

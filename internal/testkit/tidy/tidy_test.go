@@ -22,13 +22,15 @@ func TestRepository(t *testing.T) {
 	require.NoError(t, err)
 	decisions, err := tree.Decisions()
 	require.NoError(t, err)
+	imports, err := coreImporter(tree.Root)
+	require.NoError(t, err)
 	for _, rule := range []struct {
 		name  string
 		found []string
 	}{
 		{"imports", tree.Imports()},
 		{"purity", tree.Purity()},
-		{"field ownership", tree.FieldWriters()},
+		{"field ownership", tree.FieldWriters(imports)},
 		{"lengths", tree.Lengths()},
 		{"unfinished work", unfinished},
 		{"unused testdata", tree.Testdata()},
