@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/internal/rules/promotion"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
@@ -80,10 +81,14 @@ func (c *Core) switchRoles(m *master) {
 // undoDemotion makes m a master again after an incomplete switchover without
 // FAILOVER. Its configuration file was not rewritten, so it needs no follow-up commands.
 //
-// Rule: G-36.
+// Rule: G-36, SY-10.
 func (c *Core) undoDemotion(m *master) {
 	if m.link.cmd.state == connClosed || c.checkLeadership(m) != promotion.Held {
 		return // the next leader finds the master stranded and restores it
+	}
+	// A target that restarted as an empty master may have overwritten m, which would then serve without its data.
+	if m.synchronous() && bestcopy.OffsetIn(m.sync.record.ReplID, &m.info) < 0 {
+		return
 	}
 	c.assertLeadership(&m.instance)
 	c.logLine(event.LevelWarning, fmt.Sprintf("Restoring %s as the master after an incomplete coordinated failover", m.describe(c)))
