@@ -102,6 +102,7 @@ func (c *Core) masterWentDown(m *master) {
 	for _, p := range m.peers {
 		p.opinion.BeginOutage(isHostFailing)
 	}
+	c.expireBackoff(m)
 	c.snapshotFollowers(m)
 	c.restoreResetReplicas(m)
 	for _, r := range m.replicas {

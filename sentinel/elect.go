@@ -50,6 +50,16 @@ func (c *Core) markFailed(m *master, id quorum.RunID) {
 	}
 }
 
+// expireBackoff discards the backoff of an earlier outage from which m recovered without a failover. Otherwise, one
+// failed election in the outage that begins now could cause the longest pause.
+//
+// Rule: E-19.
+func (c *Core) expireBackoff(m *master) {
+	if m.failover.state == stateNone {
+		m.election.ExpireBackoff(c.now.Mono, m.timing(c).AttemptPause())
+	}
+}
+
 // self returns this Sentinel's run ID as a candidate.
 func (c *Core) self() quorum.RunID { return quorum.RunID(c.myID) }
 

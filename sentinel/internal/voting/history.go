@@ -89,6 +89,18 @@ func (h *History) ResetBackoff() {
 	h.Attempts, h.Lost, h.Expired, h.PauseUntil, h.PauseAfterFailure = 0, 0, 0, never, false
 }
 
+// ExpireBackoff discards the backoff if its pause is over and no attempt has started for the given time. A master that
+// flaps keeps its backoff, because that limits the rate of elections.
+//
+// Rule: E-19.
+func (h *History) ExpireBackoff(now, quiet time.Duration) {
+	if now <= max(h.PauseUntil, h.LastAttempt+quiet) {
+		return
+	}
+	h.ResetBackoff()
+	h.Shortened = 0
+}
+
 // PauseBriefly delays the next election without the backoff that follows a failed attempt. Such a pause is too short
 // to be logged or shortened.
 func (h *History) PauseBriefly(until time.Duration) { h.PauseUntil, h.PauseAfterFailure = until, false }

@@ -158,3 +158,19 @@ func TestRecoveriesAreCountedPerPeriod(t *testing.T) {
 		require.Zero(t, h.Attempts)
 	}
 }
+
+// Rule: E-19.
+func TestExpireBackoff(t *testing.T) {
+	for name, tc := range map[string]struct {
+		lastAttempt, pauseUntil time.Duration
+		want                    int
+	}{
+		"quiet":          {time.Minute, 2 * time.Minute, 0},
+		"recent attempt": {9 * time.Minute, 2 * time.Minute, 3},
+		"still paused":   {time.Minute, 11 * time.Minute, 3},
+	} {
+		h := History{Attempts: 3, Lost: 3, Expired: 3, Shortened: 3, LastAttempt: tc.lastAttempt, PauseUntil: tc.pauseUntil}
+		h.ExpireBackoff(10*time.Minute, 6*time.Minute)
+		require.Equal(t, [4]int{tc.want, tc.want, tc.want, tc.want}, [4]int{h.Attempts, h.Lost, h.Expired, h.Shortened}, name)
+	}
+}
