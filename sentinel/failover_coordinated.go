@@ -242,7 +242,7 @@ func (c *Core) abortSwitchover(m *master, why string, abort bool) {
 		f.promoted.unconfirmedPromotion = true // it may still become a master
 	}
 	if step >= switchover.Demoting {
-		c.undoDemotion(m)
+		c.undoOwnDemotion(m)
 	}
 	abort = abort && step == switchover.FailingOver
 	c.event(event.FailoverAbortSlaveTimeout, &m.instance, "")

@@ -70,6 +70,7 @@ func (c *Core) switchRoles(m *master) {
 			c.abortSwitchover(m, "the replica has disconnected from the master", false)
 			return
 		}
+		h.DemotedID = m.info.ReplID
 		c.sendRoleChange(m, switchover.Demoting, m.commandName("SLAVEOF"), c.switchoverHost(r, as.Host), itoa(as.Port))
 		return
 	}
@@ -78,17 +79,25 @@ func (c *Core) switchRoles(m *master) {
 	c.sendAlone(&r.instance, replication.Addr{})
 }
 
+// undoOwnDemotion restores m after this Sentinel's aborted switchover. A target that restarted as an empty master may
+// have overwritten m meanwhile. A synchronous group must then stop instead of serving without its data.
+//
+// Rule: G-36, SY-10.
+func (c *Core) undoOwnDemotion(m *master) {
+	if m.synchronous() && bestcopy.OffsetIn(m.failover.switchover.DemotedID, &m.info) < 0 {
+		c.logLine(event.LevelWarning, fmt.Sprintf("Not restoring %s as the master: a full sync has replaced its data", m.describe(c)))
+		return
+	}
+	c.undoDemotion(m)
+}
+
 // undoDemotion makes m a master again after an incomplete switchover without
 // FAILOVER. Its configuration file was not rewritten, so it needs no follow-up commands.
 //
-// Rule: G-36, SY-10.
+// Rule: G-36.
 func (c *Core) undoDemotion(m *master) {
 	if m.link.cmd.state == connClosed || c.checkLeadership(m) != promotion.Held {
 		return // the next leader finds the master stranded and restores it
-	}
-	// A target that restarted as an empty master may have overwritten m, which would then serve without its data.
-	if m.synchronous() && bestcopy.OffsetIn(m.sync.record.ReplID, &m.info) < 0 {
-		return
 	}
 	c.assertLeadership(&m.instance)
 	c.logLine(event.LevelWarning, fmt.Sprintf("Restoring %s as the master after an incomplete coordinated failover", m.describe(c)))

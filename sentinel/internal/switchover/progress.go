@@ -49,6 +49,7 @@ type Progress[Conn ~uint64] struct {
 	IsRewritingConfig bool                 // the target is the master now, and is rewriting its configuration
 	MinPauseEnd       time.Duration        // when the pause has lasted for MinPause
 	Target            replication.Position // the master's, as reported after the command of this step (G-36)
+	DemotedID         string               // the master's replication ID when it was sent SLAVEOF (G-36)
 	Blocked           Blocked[Conn]
 
 	pausedAt time.Duration // when CLIENT PAUSE was last sent
