@@ -259,11 +259,14 @@ func (c *Core) bumpNextEpoch(rc *redisCluster) {
 	c.sendNow(&i.link.cmd, pending{kind: sendClusterBumpEpoch, inst: i}, []string{i.link.commandName("CLUSTER"), "BUMPEPOCH"})
 }
 
-// otherNodesToBump lists the nodes whose epochs are to be raised before those of the promoted nodes.
+// otherNodesToBump lists the nodes whose epochs are to be raised before those of the promoted nodes. BUMPEPOCH has no
+// effect on the node with the highest epoch, so another must go first. Every reachable master is included, because a node
+// behind a partition may have been elected for its slots, and would win them with a higher epoch when the partition heals.
 func (rc *redisCluster) otherNodesToBump(c *Core) (todo []replication.Addr) {
 	for _, m := range rc.shards {
 		a := m.announcedAddr()
-		// A master that was reset is still listed as an owner elsewhere. A new epoch would take the slots from the real one.
+		// OwnsAt excludes a master that was reset, although other nodes still list it as an owner. With a new epoch it would
+		// take the slots from the real one.
 		if rc.OwnsAt(a) && c.nodeLiveness(m.announcedInstance()) == cluster.Up && !slices.ContainsFunc(rc.bumps.Promoted(), a.Same) {
 			todo = append(todo, a)
 		}

@@ -96,7 +96,8 @@ func (m *master) canElect() bool {
 }
 
 // needsCopyReview reports whether reviewCopies can have anything to do. It saves building the decision table for a healthy
-// group.
+// group. A replica may have a better copy than a master that does not serve, or whose restart is not accepted yet (Pending).
+// A replica that has just started (Unchecked) may have one too, unless it already replicates.
 func (m *master) needsCopyReview() bool {
 	serves := m.connected() && !m.sdown && m.role != replication.Replica && !m.info.Loading
 	return !serves || m.copies.history.Pending > 0 || slices.ContainsFunc(m.replicas, func(r *replica) bool {

@@ -66,7 +66,7 @@ func (c *Core) ageObservations(d time.Duration) {
 	}
 	for _, m := range c.masters {
 		m.eachInstance(func(i *instance) {
-			c.watchPublish(i.link)
+			c.watchPublish(i.link) // a backdated PUBLISH is due for the CLIENT PAUSE check sooner
 			i.ageInfo(d)
 			if i.kind != kindPeer && (m.sdown || m.failover.state != stateNone) {
 				i.infoPoll.request()
@@ -79,6 +79,7 @@ func (c *Core) ageObservations(d time.Duration) {
 			p.voteReply.SentAt = backdated(p.voteReply.SentAt, d)
 			p.opinion.QueryNow()
 		}
+		// A vote locks its voter for at most Limit, half the election timeout, so another leader may have been elected since.
 		if s := m.failover.state; (s == stateWaitStart || s == stateSelectSlave) && d > m.timing(c).Limit() {
 			c.abortForExpiredVotes(m)
 		}

@@ -66,6 +66,7 @@ func (c *Core) rosterPeer(p *peer) roster.Peer {
 
 // doubtsExpectedSentinels reports whether expected-sentinels may be a typo: fewer Sentinels are known, and no majority of that
 // number is reachable. Such a Sentinel reports only the known voters to proxies, so that the typo does not stop them.
+// It also grants no lease, which keeps the lower number safe if the setting is right and this Sentinel is in a minority.
 //
 // Rule: E-73.
 func (c *Core) doubtsExpectedSentinels(m *master) bool {

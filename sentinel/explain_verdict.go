@@ -34,6 +34,8 @@ func (c *Core) stateVerdict(m *master) (status.Verdict, string) {
 	return readiness.Verdict()
 }
 
+// electorate gathers the numbers that show an operator whether a leader can be elected for m. The majority is computed from
+// Voters, and Usable counts the Sentinels that are up and can vote. Both include this Sentinel.
 func (c *Core) electorate(m *master) diagnose.Electorate {
 	return diagnose.Electorate{Voters: m.voters(), Usable: c.usableSentinels(m), Quorum: m.options.Quorum}
 }

@@ -124,8 +124,11 @@ func (c *Core) probeUpstream(m *master, to replication.Addr, round int) {
 	m.upstreamProbe = c.probeUnmonitored(m, to, round)
 }
 
-// probeUnmonitored sends one INFO to a server that is not monitored, with the credentials of m. The IPs of a host name share
-// the time limit, so that one election can try them all.
+// probeUnmonitored sends one INFO to a server that is not monitored, with the credentials of m. It checks the server that
+// m replicates from, or one that a supervisor registers, because either may belong to another group.
+//
+// The dial timeout is divided among the IPs of a host name, so that an unreachable IP leaves the election time for the
+// next. The wait for the reply is not: an IP that accepts the connection and never replies uses all of selectionTimeout.
 func (c *Core) probeUnmonitored(m *master, to replication.Addr, round int) *serverProbe {
 	timeout := selectionTimeout / time.Duration(max(1, c.names.CountIPs(to.Host)))
 	g := &serverProbe{of: m, addr: to, round: round, id: c.dialExtraConnection(&m.instance, to, "-cmd", Dial{Timeout: timeout}), sentAt: c.now.Mono}

@@ -167,11 +167,12 @@ func (c *Core) abandonPromotion(m *master, why string) {
 	c.selectAgain(m)
 }
 
-// deselect drops the selected replica, and remembers that a promotion may still reach it.
+// deselect drops the selected replica, and remembers that a promotion may still reach it. If it becomes a master later,
+// this Sentinel then knows the cause, and can adopt it, or demote it without the usual wait if another has been promoted.
 func (c *Core) deselect(m *master) {
 	f := &m.failover
 	r := f.promoted
-	c.withdrawOrder(r)
+	c.withdrawOrder(r) // closes the connection if a CLUSTER FAILOVER is in flight, so that it cannot arrive late
 	// It may still become a master, long after this (E-54).
 	r.unconfirmedPromotion = r.unconfirmedPromotion || f.promotionWasSent
 	r.promoted, f.promoted = false, nil

@@ -75,7 +75,8 @@ func (c *Core) publicProblems(found diagnose.List) status.Problems {
 }
 
 // upstreamVoters counts the voting peers that are not known to run gosentinel. They are treated as Redis Sentinel, which
-// lacks gosentinel's safeguards.
+// lacks gosentinel's safeguards, such as maintenance and failover-limit. Enough of them can elect a leader and fail
+// over despite those.
 func (m *master) upstreamVoters() int {
 	return m.countPeersThat(func(p *peer) bool { return p.countsAsVoter() && !p.link.isGosentinel })
 }

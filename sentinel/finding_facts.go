@@ -123,8 +123,10 @@ func (c *Core) replicaFacts(r *replica) diagnose.Replica {
 	return f
 }
 
-// peerFacts includes the forwarded commands that p has failed to acknowledge, but not those whose reply is still
-// awaited.
+// peerFacts gathers the facts for the findings about p. It includes the forwarded commands that p has failed to acknowledge,
+// but not those that have expired or been superseded, or whose reply is still awaited, because they need no action.
+//
+// isGosentinel is false until p has replied to INFO, so IsUpstream waits for that reply (kindOn). An error counts as a reply.
 func (c *Core) peerFacts(p *peer) diagnose.Peer {
 	f := diagnose.Peer{
 		Instance: c.instanceFacts(&p.instance), IsVoter: p.countsAsVoter(),

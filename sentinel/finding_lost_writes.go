@@ -134,7 +134,8 @@ func (c *Core) reportTakeover(m *master) {
 	}
 }
 
-// recordLostWrites saves a loss that this Sentinel has detected, and sends it to the peers.
+// recordLostWrites saves a loss that this Sentinel has detected, and sends it to the peers. The finding points to the
+// journal, a supervisor's log of its server's writes, if there is one, because the lost writes can be recovered from it.
 func (c *Core) recordLostWrites(m *master, loss diagnose.WriteLoss) {
 	loss.ShowsHostNames = c.announceHostnames
 	loss.HasJournal = m.hasSupervisedServer() && m.shard == nil // a cluster has no journal

@@ -40,7 +40,8 @@ func (c *Core) maintenanceEffective(m *master) bool {
 	return c.inMaintenance(m) && c.outsideMaintenance(m) < quorum.Need(m.voters(), m.options.Quorum)
 }
 
-// outsideMaintenance counts the voters of m that are not known to be in maintenance.
+// outsideMaintenance counts the voting peers of m that are not known to be in maintenance, and so could still elect a leader.
+// This Sentinel is not counted, because the number is used only while it is in maintenance itself.
 func (c *Core) outsideMaintenance(m *master) int {
 	return m.countPeersThat(func(p *peer) bool { return p.countsAsVoter() && !p.ackedMaintenance() })
 }

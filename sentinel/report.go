@@ -110,13 +110,15 @@ func (c *Core) closeReport(m *master, result outage.Result) {
 	}
 }
 
-// reportHold records when the automatic failover of m goes on hold and when it is released.
+// reportHold records when the automatic failover of m goes on hold and when it is released, so that the outage
+// report explains the delay. heldBy lists the holds. None applies while this Sentinel only follows a cluster's own switch,
+// because it then promotes no node.
 func (c *Core) reportHold(m *master) {
 	x, now := m.openReport, c.now.Mono
 	if x == nil {
 		return
 	}
-	until := never
+	until := never // the distant past, which means no hold
 	if m.odown && !c.onlyFollows(m) {
 		until = c.heldUntil(m)
 	}

@@ -158,6 +158,7 @@ func (c *Core) awaitsAnyReplica(m *master, servers []syncrep.Server) bool {
 func (c *Core) promoteMember(m *master, servers []syncrep.Server, late bool) {
 	f := &m.failover
 	d := c.decision(m)
+	// Later steps reuse this offset, because clients that bypass the proxies could otherwise keep raising it.
 	f.sync.NoteRequired(d.sync.Required)
 	if !c.syncCanPromote(d) || d.sync.Basis == syncrep.CatchingUp || c.maintenanceForbids(m, d) {
 		return
@@ -184,6 +185,7 @@ func (c *Core) promoteMember(m *master, servers []syncrep.Server, late bool) {
 		c.selectForPromotion(m, chosen.replica)
 		return
 	}
+	// The configured master keeps its address, so it only needs SLAVEOF NO ONE, which is sent outside a transaction.
 	f.sync.BeginRestore(c.now.Mono)
 	f.notePromotionSent()
 	c.sendAlone(&m.instance, replication.Addr{})
@@ -232,7 +234,8 @@ func (c *Core) syncCanPromote(d *decision) bool {
 	return d.chosen() != nil
 }
 
-// syncWaitIsOver reports whether an operator has limited the wait for missing members, and it has passed.
+// syncWaitIsOver reports whether m has been SDOWN for wait-for-best-copy. The leader then stops waiting for missing members
+// and risks losing writes. In synchronous mode bestCopyWait is unlimited by default, so only an operator can allow that.
 //
 // Rule: D-8, SY-12.
 func (c *Core) syncWaitIsOver(m *master) bool {
