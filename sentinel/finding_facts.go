@@ -126,12 +126,12 @@ func (c *Core) replicaFacts(r *replica) diagnose.Replica {
 // peerFacts gathers the facts for the findings about p. It includes the forwarded commands that p has failed to acknowledge,
 // but not those that have expired or been superseded, or whose reply is still awaited, because they need no action.
 //
-// isGosentinel is false until p has replied to INFO, so IsUpstream waits for that reply (kindOn). An error counts as a reply.
+// isGosentinel is false until p has replied to INFO, so IsUpstream waits for that reply (kindOn). An error shows nothing.
 func (c *Core) peerFacts(p *peer) diagnose.Peer {
 	f := diagnose.Peer{
 		Instance: c.instanceFacts(&p.instance), IsVoter: p.countsAsVoter(),
 		SilentFor: c.now.Mono - p.helloReceivedAt, UnsignedFor: c.now.Mono - p.signedAt,
-		IsUpstream: p.proven() && p.link.kindOn != 0 && !p.link.isGosentinel, DeniesPeerList: p.roster.IsDenied,
+		IsUpstream: p.proven() && p.link.kindOn != 0 && !p.link.refusesInfo && !p.link.isGosentinel, DeniesPeerList: p.roster.IsDenied,
 	}
 	for _, d := range p.deliveries() {
 		state, reason := c.ackStatus(p, d)

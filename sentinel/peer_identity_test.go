@@ -210,3 +210,19 @@ func TestWhatTheRefutedSaidIsForgotten(t *testing.T) {
 	require.False(t, m.peers[0].reportsDown(w.c))
 	require.False(t, m.odown)
 }
+
+// A peer that denies INFO may be a gosentinel, so no finding may advise replacing it.
+func TestPeerThatDeniesInfoIsNotReportedAsRedisSentinel(t *testing.T) {
+	for _, tc := range []struct {
+		info       resp.Value
+		isUpstream bool
+	}{
+		{resp.Str("# Server\r\nredis_mode:sentinel\r\n"), true},
+		{resp.Err("NOPERM this user has no permissions to run the 'info' command"), false},
+	} {
+		w := met(t, true)
+		w.tellID(26379, resp.Str(peerID(0)))
+		w.reply(26379, "INFO", tc.info)
+		require.Equal(t, tc.isUpstream, w.c.peerFacts(w.c.masters[0].peers[0]).IsUpstream, "%s", tc.info.Str)
+	}
+}
