@@ -18,5 +18,6 @@ type lastHello struct {
 // ageHello makes the peer's last hello older by d, for time that the clock missed while the host was suspended.
 func (p *peer) ageHello(d time.Duration) { p.helloReceivedAt = backdated(p.helloReceivedAt, d) }
 
-// forgetAgreement discards the peer's confirmation of the master's previous address.
+// forgetAgreement runs when the master switches. Queries to a peer that has agreed recently use this Sentinel's address of
+// the master, but this peer agreed on the previous one and may not know the new one yet.
 func (p *peer) forgetAgreement() { p.agreedAt = never }

@@ -10,7 +10,7 @@ import (
 
 // Each Sentinel discovers replicas on its own, so a leader may not know the server that has the best copy. Before it
 // promotes a server that is not current, it queries its peers for their replicas, and for whether the master still
-// replies to them.
+// replies to them. A current server is one that has the master's data, apart from replication lag.
 //
 // Rule: D-16.
 
@@ -47,9 +47,11 @@ func (c *Core) queryAndAwaitPeerServers(m *master, d *decision) bool {
 	return c.now.Mono < f.learnedReplicasUntil && slices.ContainsFunc(m.replicas, (*replica).awaitsFirstInfo)
 }
 
+// awaitsFirstInfo reports whether r has yet to reveal its data. A host that refuses connections is not worth the wait.
 func (r *replica) awaitsFirstInfo() bool { return r.infoAt == never && r.link.refusals.Count == 0 }
 
-// queryServers requests p's view of the master and its replicas, once per connection and attempt.
+// queryServers requests p's view of the master and its replicas, once per connection and attempt. A master that still
+// replies to p with an error is running, so it may have the best copy.
 func (c *Core) queryServers(p *peer) {
 	query, cn := &p.voteReply.servers, &p.link.cmd
 	if query.sentOn == cn.id || p.link.isFull() {

@@ -12,11 +12,13 @@ import (
 )
 
 // This file gathers the evidence for package identity, which keeps the master of another group from being reconfigured.
+// Addresses are reused, so such a master can appear at a replica's address, and making it a replica would erase its data.
+// A claim is a hello in which another group's Sentinel names a server as its master. A member is a server of this group.
 //
 // Rule: G-64, G-65.
 
-// updateIdentity updates the evidence on r's membership after an INFO reply. It starts the waiting time, and logs it once,
-// when r turns out to be an unknown master.
+// updateIdentity updates the evidence on r's membership after an INFO reply. An unknown master is logged once. With
+// GuardForeign, it is not reconfigured for two hello periods, so that another group's Sentinels have time to claim it.
 //
 // Rule: G-64.
 func (c *Core) updateIdentity(r *replica) {
@@ -83,7 +85,8 @@ func (c *Core) updateReadOnlyPeriod(r *replica) {
 	c.touch(&r.instance)
 }
 
-// readOnlyUntil is the time until which r receives only read-only queries.
+// readOnlyUntil is the time until which r receives only read-only queries. There is no end if SENTINEL FORGET has removed r,
+// because the operator may have reused the server, or if an unrelated server is known to have its address.
 //
 // Rule: G-64, G-65, SY-8.
 func (r *replica) readOnlyUntil() time.Duration {
@@ -128,8 +131,9 @@ func (c *Core) isForeignHello(m *master, h *hello.Message, from *instance) bool 
 	return !m.sdown || c.usableSentinels(m) > 1
 }
 
-// noteReusedAddress checks whether an unrelated server runs at the address of a replaced one. Making it
-// a replica would erase its data, so the result outlasts a later shortage of replicas.
+// noteReusedAddress checks whether an unrelated server runs at the address of a replaced one, which is assumed if the group
+// has expected-replicas without r (isSurplus). Making it a replica would erase its data, so the result is saved and outlasts
+// a later shortage of replicas.
 func (c *Core) noteReusedAddress(r *replica) {
 	hasOtherData := r.isStray() && !r.sharesGroupData()
 	isUnrelated := hasOtherData && (r.role == replication.Master || c.sourceOf(&r.instance) == bestcopy.Outside)

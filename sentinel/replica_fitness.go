@@ -10,8 +10,9 @@ import (
 )
 
 // This file has the evidence on whether a replica can replace its master without a loss, in every mode.
+// A supervisor is the `gosentinel server` process that runs a server and reports its state to the Sentinels.
 
-// currency returns whether r kept up with its master until the master failed.
+// currency returns whether r kept up with its master until the master failed. It is unknown while r is down.
 //
 // Rule: CL-47.
 func (r *replica) currency() health.Currency {
@@ -48,7 +49,8 @@ func (r *replica) hasFallenBehind() bool {
 // isCurrent reports whether r is known to have kept up with its master until that failed, so that it can replace the master.
 func (r *replica) isCurrent() bool { return r.currency() == health.Current }
 
-// hasOutdatedFiles reports whether r would lose its data in a power cut.
+// hasOutdatedFiles reports whether r would lose its data in a power cut. After a full sync or a start from a snapshot, the
+// append-only file lacks that data until its rewrite ends.
 //
 // Rule: M-73.
 func (r *replica) hasOutdatedFiles() bool {
@@ -60,17 +62,21 @@ func (r *replica) hasOutdatedFiles() bool {
 	return r.info.RewritingAOF && (isReported || r.process.doubt.fullSyncs.HasStaleFile())
 }
 
-// isReplacingFiles reports whether r has outdated files that waiting will repair.
+// isReplacingFiles reports whether r has outdated files that its rewrite will repair. The supervisor of a synchronous master
+// waits for such a replica before it stops the master, which would be futile if the rewrite cannot succeed.
 func (c *Core) isReplacingFiles(r *replica) bool {
 	return r.hasOutdatedFiles() && !c.cannotWriteFiles(r)
 }
 
-// mustMoveNow reports whether m's supervisor is stopping it, and has waited long enough for a replica's files.
+// mustMoveNow reports whether m's supervisor is stopping it, and has waited long enough for a replica's files. That is half
+// of stop-timeout, and at most a minute. A switchover may then promote a replica with outdated files, because a failover
+// after the stop would promote it too, and also lose the writes in flight.
 func (c *Core) mustMoveNow(m *master) bool {
 	return m.process.IsStopping && c.now.Mono >= m.process.StoppingSince+membership.FilesWait(m.final.StopTimeout)
 }
 
-// isFitForMove reports whether the Sentinels may choose r, or recommend it, in place of a working master.
+// isFitForMove reports whether the Sentinels may choose r, or recommend it, in place of a working master. Failback and the
+// placement of cluster masters use it. Such a move is optional, so any lag or disk problem rules it out.
 func (c *Core) isFitForMove(r *replica) bool {
 	if !r.isInSync() || r.hasOutdatedFiles() {
 		return false

@@ -10,7 +10,8 @@ import (
 	"gosentinel/sentinel/event"
 )
 
-// This file repairs the replication links that health.LinkWatch finds stalled.
+// This file repairs the replication links that health.LinkWatch finds stalled. After a network outage, TCP's backoff
+// can stall a link for as long again. A repair closes the link, or redials: it restarts the connection attempt with SLAVEOF.
 //
 // A Sentinel watches only after an outage that it has seen end. Reaching both servers does not show
 // that they reach each other, and closing a link during a partition would age the replica for a
@@ -27,8 +28,8 @@ const (
 	peerReturnTime = 2 * time.Second
 )
 
-// watchReplicationLinks starts to watch the replication links of a server that responds again after an outage. It must
-// run before the reply to PING resets the clocks of l, which show how long the outage was.
+// watchReplicationLinks starts to watch the replication links of a server that responds again after an outage of at
+// least 2 s. It must run before the reply to PING resets the clocks of l, which show how long the outage was.
 func (c *Core) watchReplicationLinks(l *link) {
 	i := l.users[0]
 	if i.kind == kindPeer || l.silence(c) < health.LinkSilence || i.isClusterNode() || i.of.isMonitorOnly() {
@@ -101,7 +102,8 @@ func (c *Core) closeLinksOfFormerIP(m *master, r *replica) {
 	c.closeReplicaLinks(m)
 }
 
-// closeReplicaLinks makes m close all its replication links. The replicas then reconnect.
+// closeReplicaLinks makes m close all its replication links, to get rid of a dead one. While m lists that, the member at its
+// address cannot confirm writes in synchronous mode. The replicas then reconnect.
 func (c *Core) closeReplicaLinks(m *master) {
 	c.sendGated(&m.link.cmd, pending{kind: sendRelink, inst: &m.instance}, []string{m.commandName("CLIENT"), "KILL", "TYPE", "slave"})
 }
@@ -115,13 +117,14 @@ func (c *Core) ensureSafeToRelink(m *master, r *replica, repair health.LinkRepai
 	return repair == health.CloseLink || c.ensureSafeToRedial(m, r)
 }
 
-// mayTouchLink reports whether this Sentinel may close the replication link of r.
+// mayTouchLink reports whether this Sentinel may close the replication link of r, because it is stalled or the master has a
+// new IP. In maintenance mode, an operator may be working on the link.
 func (c *Core) mayTouchLink(m *master, r *replica) bool {
 	return !c.inMaintenance(m) && c.mayRepairLink(m, r)
 }
 
-// mayRepairLink is mayTouchLink without the check for maintenance, for faults that an operator's work on the link
-// cannot explain.
+// mayRepairLink is mayTouchLink without the check for maintenance, for faults that an operator's work on the link cannot
+// explain. The master must be healthy, because a replica that reconnects may replace its data with the master's.
 func (c *Core) mayRepairLink(m *master, r *replica) bool {
 	if c.tilt || c.disk.Blocking || c.mustNotReconfigure(r) || !r.connected() {
 		return false
@@ -130,7 +133,7 @@ func (c *Core) mayRepairLink(m *master, r *replica) bool {
 }
 
 // ensureSafeToRedial reports whether this Sentinel may also send SLAVEOF, which could undo a promotion that it has not
-// learned of.
+// learned of. So no leader may be acting on its vote, and a majority must currently announce the same master.
 func (c *Core) ensureSafeToRedial(m *master, r *replica) bool {
 	return !c.awaitsLeader(m) && c.isConfirmedByMajority(m) && c.ensureSafeToRepoint(m, r)
 }

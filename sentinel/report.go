@@ -10,7 +10,8 @@ import (
 )
 
 // This file passes what happens to a master to its open outage.Report, and emits the report to be
-// stored. No failover decision depends on it.
+// stored. No failover decision depends on it. A report is the timeline of one outage or change of master as this Sentinel
+// saw it, which operators read afterwards with `gosentinel history`.
 //
 // Rule: O-36 to O-39.
 
@@ -65,7 +66,7 @@ func (c *Core) reportProgress(t event.Type, e *event.Event, m *master) {
 		x.ReconfSent(now, e.Instance)
 	case event.SlaveReconfDone:
 		x.ReconfDone(now, e.Instance)
-		// followers does not count the replica of this event yet.
+		// repointProgress does not count the replica of this event yet.
 		if done, _ := m.repointProgress(); !m.synchronous() || done+1 >= m.sync.record.Replicas {
 			x.EnoughReplicas(now)
 		}
@@ -82,7 +83,8 @@ func (c *Core) reportProgress(t event.Type, e *event.Event, m *master) {
 	}
 }
 
-// ensureReport returns m's open report, and opens one if there is none.
+// ensureReport returns m's open report, and opens one if there is none. An open report keeps its cause, unless that is
+// CauseLearnt: a vote or a peer's switch has opened it, which says nothing about why the master changes.
 func (c *Core) ensureReport(m *master, cause string) *outage.Report {
 	if m.openReport != nil {
 		m.openReport.RefineCause(cause)
@@ -181,7 +183,8 @@ func (c *Core) reportLoss(e *event.Event) {
 	}
 }
 
-// reportPeerConfig records that a peer announces the configuration that this Sentinel has created.
+// reportPeerConfig records that a peer announces the configuration that this Sentinel has created. The report thus shows how
+// long each peer took to adopt this Sentinel's promotion.
 func (c *Core) reportPeerConfig(m *master, p *peer, epoch quorum.Epoch) {
 	if x := m.openReport; x != nil && x.HasPromoted(uint64(epoch)) {
 		x.Announced(c.now.Mono, c.replicaName(p.addr))
@@ -203,7 +206,8 @@ func (c *Core) reportAbort(m *master, result outage.Result) {
 	}
 }
 
-// reportSwitch ends m's report with a switch, and counts the switch.
+// reportSwitch ends m's report with a switch, and counts the switch. isOwn is false if a peer has announced it. A joining
+// Sentinel only learns the master of a supervised group through its first switch, so that is not reported.
 func (c *Core) reportSwitch(m *master, to string, isOwn bool) {
 	if c.isJoining(m) {
 		m.openReport = nil // an outage of the configured address was not one of the master
@@ -220,7 +224,8 @@ func (c *Core) reportSwitch(m *master, to string, isOwn bool) {
 	c.closeReport(m, outage.Switched)
 }
 
-// reportRecovery ends the open report of a master that responds again. A negligible outage leaves no report.
+// reportRecovery ends the open report of a master that responds again. An SDOWN of less than 100 ms without ODOWN or a vote
+// leaves no report.
 func (c *Core) reportRecovery(m *master) {
 	if m.openReport.IsNegligible(c.now.Mono) {
 		m.openReport = nil
@@ -237,7 +242,8 @@ func (c *Core) reportConfirmed(m *master) {
 	}
 }
 
-// reportAbandoned ends the report of a vote that has had no outcome while the master is responsive.
+// reportAbandoned ends the report of a vote that has had no outcome while the master is responsive. A candidate does not
+// announce that it has aborted, so that is assumed 20 s after its last vote request.
 func (c *Core) reportAbandoned(m *master) {
 	x := m.openReport
 	if x != nil && !m.sdown && m.failover.state == stateNone && x.IsAbandoned(c.now.Mono, m.ballot.HeardAt()) {

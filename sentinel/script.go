@@ -17,6 +17,7 @@ type scriptNode struct {
 	scripts.Queue
 }
 
+// queueScript queues a run of a client-reconfig-script. touch makes scriptNode.act run at the end of this step.
 func (c *Core) queueScript(job scripts.Job) {
 	c.scripts.Add(job)
 	c.touch(&c.scripts)

@@ -77,7 +77,8 @@ func (m *master) configuredName() string {
 	return cluster
 }
 
-// PeerLogin returns the current credentials for other Sentinels.
+// PeerLogin returns the credentials with which this Sentinel logs in to its peers, including reloaded password files. The
+// daemon also uses them for its own connections to peers.
 func (c *Core) PeerLogin() conf.Login {
 	now := conf.State{RequirePass: c.globalConf.RequirePass, SentinelUser: c.peerUser, SentinelPass: c.peerPass, SecretFiles: c.globalConf.SecretFiles}
 	return now.PeerLogin()

@@ -12,6 +12,8 @@ import (
 )
 
 // This file keeps what supervisors send with SENTINEL REGISTER: faults, which become findings, revisions and journals.
+// A supervisor is the `gosentinel server` process that runs a server. A condition is a fault that only it can see. A revision
+// numbers the server's deployed configuration. A journal keeps replaced append-only files for a point-in-time restore.
 //
 // Rule: M-26.
 
@@ -42,7 +44,8 @@ func (c *Core) recordConditions(m *master, addr replication.Addr, runID string, 
 	}
 }
 
-// conditionHolds reports whether a reported fault still applies to its server.
+// conditionHolds reports whether a reported fault still applies to its server. It ends 10 minutes after its last report or
+// when the server is removed, and a failed start also ends once the server has loaded its data.
 func (c *Core) conditionHolds(m *master, condition supervised.Condition) bool {
 	i := m.instanceAt(condition.Addr)
 	hasStarted := i != nil && i.reportedOnThisConnection() && !i.info.Loading
@@ -61,8 +64,9 @@ func (c *Core) currentConditions(m *master) []supervised.Condition {
 	return slices.DeleteFunc(sorted, func(condition supervised.Condition) bool { return !c.conditionHolds(m, condition) })
 }
 
-// newestRevision returns the highest revision of a live server, and whether it has counted every server.
-// It ignores relayed numbers, which would otherwise circulate forever after a rollback.
+// newestRevision returns the highest revision of a live server, and whether it has counted every server. A server with a
+// lower one has missed a rollout. Supervisors also relay the newest revision that they have learned from any Sentinel. Those
+// numbers are ignored here, because they would circulate forever after a rollback.
 //
 // Rule: M-55.
 func (c *Core) newestRevision(m *master) (newest int64, complete bool) {

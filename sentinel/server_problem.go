@@ -47,13 +47,14 @@ func (c *Core) observeStreams(m *master) {
 	}
 }
 
-// lags reports whether r lacks writes that m had a few seconds ago.
+// lags reports whether r lacks writes that m had at least 2 s ago. Under load, any replica trails the latest offset.
 func (m *master) lags(r *replica) bool {
 	return m.checkpoints.Lags(r.info.Offset, m.infoEntryOf(r), m.infoText)
 }
 
-// replicationProblems returns an import in progress, or else the replicas that lag or repeat full syncs. Those are
-// measured against the master's INFO, so there are none without a working master.
+// replicationProblems returns an import in progress, or else the replicas that lag or repeat full syncs. Those are measured
+// against the master's INFO, so there are none without a working master. In an import, the master itself replicates from a
+// server outside the group, to migrate its data.
 func (c *Core) replicationProblems(m *master) (problems []status.ServerProblem) {
 	if c.isImporting(m) {
 		return []status.ServerProblem{{Address: c.replicaName(m.addr), Code: status.ProblemImporting, Text: health.ImportProgress(&m.info, m.infoText)}}

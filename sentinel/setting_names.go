@@ -12,7 +12,8 @@ import (
 
 // The candidate and zone-of settings may name a server by a host name while Sentinel knows
 // it by IP, or the reverse. These names are resolved even with resolve-hostnames off: the
-// result is only compared, and is never connected to or announced.
+// result is only compared, and is never connected to or announced. A candidate line says how much a server is wanted as
+// the master, where `never` forbids its promotion. A zone-of line assigns a zone, and prefer-zone ranks the zones.
 //
 // Rule: G-85, G-87.
 
@@ -39,7 +40,7 @@ func (c *Core) resolveSettingNames(m *master) {
 	}
 }
 
-// resolveSettingName starts a lookup of host unless one has started at or after since.
+// resolveSettingName starts a lookup of host unless one has started at or after since, and at most once per ping period.
 func (c *Core) resolveSettingName(host string, since time.Duration) {
 	known := c.names.Entries()[host]
 	isFresh := known != nil && known.InSettings && known.StartedAt >= since
@@ -67,8 +68,9 @@ func (c *Core) settingNameResolved(n *names.Entry[nameUsers]) {
 	n.Users.candidateOf = nil
 }
 
-// mayBeExcluded reports whether r could be the server that a `never` line names. A failed
-// lookup ends the doubt, because a mistyped name must not prevent every failover.
+// mayBeExcluded reports whether r could be the server that a `never` line names, because the ports match and the first
+// lookup of the name is pending. r is not promoted meanwhile. A failed lookup ends the doubt, because a mistyped name must
+// not prevent every failover.
 func (c *Core) mayBeExcluded(r *replica) bool {
 	return slices.ContainsFunc(r.of.options.Candidates, func(p conf.Pair) bool {
 		host, port := names.CandidateHost(p)
@@ -112,7 +114,7 @@ func (c *Core) unmatchedSettings(m *master) (all []diagnose.Unmatched) {
 	return all
 }
 
-// family returns the masters that share the options of m.
+// family returns the masters that share the options of m. All shards of a cluster are configured together.
 func (m *master) family() []*master {
 	if m.shard != nil {
 		return m.shard.of.shards

@@ -17,7 +17,7 @@ const (
 const crashStatus = 99
 
 // simulateCrash exits the process if a crash was requested at this point. The exit follows the earlier effects and the
-// writes that they wait for, and dying suppresses all later effects.
+// writes that they wait for, and isExiting suppresses all later effects.
 //
 // Rule: B-750.
 func (c *Core) simulateCrash(point simulation) {

@@ -16,6 +16,7 @@ import (
 
 // In synchronous mode, proxies acknowledge a write only after k member replicas have it. The record
 // (syncrep.Record) holds k and the member processes, the master first. Only an election changes it.
+// A proxy sends writes only under a lease from the Sentinels. A notice carries a Sentinel's setting and record to a peer.
 //
 // This file stores a master's record and decides when it must change. sync_peers.go shares it, sync_select.go is the
 // leader's part, and sync_status.go reports it. Package syncrep has the rules, and docs/spec/sync.md specifies them.
@@ -54,7 +55,7 @@ type syncState struct {
 // synchronous reports whether m's failovers follow the rules of synchronous mode.
 func (m *master) synchronous() bool { return m.sync.record.On() }
 
-// wantsSync reports whether the mode is on or is to be turned on.
+// wantsSync reports whether the mode is on, or a Sentinel's sync-replicas setting requests an election to turn it on.
 func (m *master) wantsSync() bool {
 	return m.synchronous() || m.sync.target > 0 || m.options.SyncReplicas > 0
 }
@@ -236,7 +237,7 @@ func (m *master) mayKeepMaster(s *syncrep.Server) bool {
 	return s.Info != nil && s.Info.Role == replication.Master && !s.Info.Loading && !m.process.fitness.KillDenied
 }
 
-// proposeRecord returns the record that m should have, without an epoch.
+// proposeRecord returns the record that m should have, without an epoch, which only an election can assign.
 func (c *Core) proposeRecord(m *master, servers []syncrep.Server) syncrep.Record {
 	s := &m.sync
 	next := c.proposeMembers(m, s.target, servers)
@@ -246,6 +247,7 @@ func (c *Core) proposeRecord(m *master, servers []syncrep.Server) syncrep.Record
 	return next
 }
 
+// proposeMembers returns a record for k that adds replicas in sync, and drops absent or forgotten members if enough remain.
 func (c *Core) proposeMembers(m *master, k int, servers []syncrep.Server) syncrep.Record {
 	s := &m.sync
 	return s.attendance.Propose(&s.record, k, servers, s.forgotten, c.now.Mono)
@@ -367,7 +369,8 @@ func (m *master) keptByNewRecord() bool {
 }
 
 // awaitsRole reports whether a server of m has started as a replica so that the Sentinels assign its
-// role. In asynchronous mode, any other source than the placeholder may be an operator's choice.
+// role. A supervisor starts it as a replica of the placeholder address 127.0.0.1:1. In synchronous mode, any replica that
+// has never had a link counts too. In asynchronous mode, another source may be an operator's choice.
 //
 // Rule: M-1.
 func (m *master) awaitsRole(in *replication.Info) bool {
@@ -402,8 +405,8 @@ func (c *Core) ensureSafeToRepoint(m *master, r *replica) bool {
 }
 
 // joinsImmediately reports whether r may be pointed to m without the usual delay, because it was started as a replica
-// that waits for its role. That does not apply if r follows another known replica, if this process has followed the
-// master before, or if no majority confirms the master's address.
+// that waits for its role. The delay protects a change by an operator or another leader, so it still applies if r follows
+// another known replica, if this process has followed the master before, or if no majority confirms the master's address.
 //
 // Rule: SY-11.
 func (c *Core) joinsImmediately(m *master, r *replica) bool {

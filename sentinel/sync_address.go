@@ -24,6 +24,7 @@ func (s *syncState) recordedAddr(a replication.Addr) replication.Addr {
 	return byIP
 }
 
+// isMember reports whether the record lists the address a. The process there may have restarted since.
 func (s *syncState) isMember(a replication.Addr) bool {
 	return s.record.MemberAt(s.recordedAddr(a)) >= 0
 }
@@ -43,7 +44,8 @@ func (s *syncState) shareable(a replication.Addr) replication.Addr {
 	return a
 }
 
-// spansHosts reports whether any server of m has an IP that is not a loopback address.
+// spansHosts reports whether any server of m has an IP that is not a loopback address. If none has, all servers are on one
+// host, and the record may keep their loopback IPs.
 func (m *master) spansHosts() bool {
 	isRemote := func(a replication.Addr) bool { return a.IP != "" && !isLoopback(a.IP) }
 	return isRemote(m.addr) || slices.ContainsFunc(m.replicas, func(r *replica) bool { return isRemote(r.addr) })

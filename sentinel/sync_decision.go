@@ -78,5 +78,6 @@ func (c *Core) coldStartWaitIsOver(i *instance) bool {
 	return c.now.Mono-max(m.sdownSince, i.process.ServingSince) >= m.failoverTimeout
 }
 
-// responds reports whether m replies to PING. It can be SDOWN nevertheless, because it has restarted.
+// responds reports whether m replies to PING within down-after. It can be SDOWN nevertheless: synchronous mode marks a
+// restarted master down immediately, because it may have lost acknowledged writes.
 func (c *Core) responds(m *master) bool { return m.connected() && m.link.silence(c) <= m.downAfter }

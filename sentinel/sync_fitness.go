@@ -13,14 +13,16 @@ import (
 )
 
 // The guarantee of synchronous mode depends on permissions and settings that INFO does not show.
-// This file tests them with commands that change nothing.
+// This file tests them with commands that change nothing. CLIENT KILL must be permitted, because each role change uses it to
+// discard delayed commands of other Sentinels. repl-diskless-load must not delete a replica's data before the new data has
+// arrived (an early flush). Members are the servers that may confirm writes and be promoted.
 //
 // Rule: SY-18.
 
 // noClientID is a client ID that no server assigns.
 const noClientID = "9223372036854775807"
 
-// testServers repeats the tests that are due while the mode is on or set.
+// testServers tests each server on every new connection and every 10 s, because ACLs and settings can change at any time.
 func (c *Core) testServers(m *master) {
 	if !m.wantsSync() || m.sdown {
 		return
@@ -87,13 +89,14 @@ func (c *Core) unfitServer(m *master, counts func(*instance) bool) (unfit *diagn
 	return unfit
 }
 
-// mayJoin reports whether i is the master or a replica that the operator wants as a member.
+// mayJoin reports whether i is the master or a replica that the operator wants as a member. A member must be promotable,
+// which replica-priority 0 and the candidate setting `never` forbid.
 func (c *Core) mayJoin(i *instance) bool {
 	return i.replica == nil || i.info.Priority != 0 && c.candidateSetting(i.replica) != names.CandidateNever
 }
 
-// serverDenyingBarrier returns the address of the first possible member that denies this Sentinel's login
-// the commands with which a proxy confirms writes, or "".
+// serverDenyingBarrier returns the address of the first possible member that denies this Sentinel's login the commands with
+// which a proxy confirms writes, or "". They are tested only if an embedded proxy shares that login.
 func (c *Core) serverDenyingBarrier(m *master) (address string) {
 	m.eachServer(func(i *instance) {
 		if address == "" && i.process.fitness.BarrierDenied && c.mayJoin(i) {

@@ -8,6 +8,7 @@ import (
 	"gosentinel/sentinel/internal/refusal"
 )
 
+// In synchronous mode, the record lists the members: the master and the replicas of which k must acknowledge each write.
 // SENTINEL FORGET stops monitoring a member immediately, but the member counts for a failover until
 // an election changes the record. If the master fails first, the Sentinel therefore polls the member
 // again. The operator may have reused the server, so it is neither promoted nor reconfigured unless
@@ -41,6 +42,7 @@ func (m *master) forgetMember(addr replication.Addr) {
 	}
 }
 
+// isForgotten reports whether the removal of the member at addr is pending. Discovery must not add such a server again.
 func (m *master) isForgotten(addr replication.Addr) bool {
 	return slices.ContainsFunc(m.sync.forgotten, m.sync.recordedAddr(addr).Same)
 }

@@ -13,6 +13,7 @@ import (
 
 // Sentinels share the record of synchronous mode (the number k of replicas that must acknowledge a write, and the
 // members) by exchanging notices. A notice and its reply both carry the sender's setting, record and latest vote.
+// The setting is a Sentinel's own sync-replicas. A lease is a Sentinel's permission for a proxy to send writes.
 
 // confirmationAge is how long a peer's reply confirms the record.
 const confirmationAge = 3 * time.Second
@@ -53,6 +54,8 @@ func (c *Core) replyToNotice(in Request, m *master) {
 	c.reply(in.ID, own.AsReply())
 }
 
+// notice returns this Sentinel's notice. The vote shows peers whether an election may still replace the record. The repair
+// fields let the Sentinels agree on one replica at a time for a forced full sync, after it has rejected a command.
 func (c *Core) notice(m *master) syncrep.Notice {
 	s := &m.sync
 	return syncrep.Notice{
@@ -125,6 +128,7 @@ func (c *Core) noticeReply(p *peer, v resp.Value, sent pending) {
 	}
 }
 
+// peerWantsSync reports whether any peer has set sync-replicas. One is enough, because the highest setting applies.
 func (m *master) peerWantsSync() bool {
 	return slices.ContainsFunc(m.peers, func(p *peer) bool { return p.sync.Setting.Replicas > 0 })
 }
@@ -162,8 +166,8 @@ func (p *peer) lacksSync() bool {
 	return isOtherProgram || p.sync.Refusal(syncrep.Conn(l.cmd.id)) == syncrep.NoticeUnknown
 }
 
-// unsupportedSyncPeer returns a running peer that could promote or repoint a server without
-// knowing the record, or nil.
+// unsupportedSyncPeer returns a running peer that could promote or repoint a server without knowing the record, or nil. It
+// could lose acknowledged writes, so no lease is granted meanwhile.
 //
 // Rule: SY-7.
 func (c *Core) unsupportedSyncPeer(m *master) *peer {

@@ -11,6 +11,7 @@ import (
 
 // A failover can promote a server that the operator does not prefer. In synchronous mode it promotes
 // the member with the most data, which can be a distant one. This file ranks the servers and reports that.
+// A failback uses the same ranking to move the master back to a preferred server.
 //
 // Rule: SY-28, G-99.
 
@@ -30,7 +31,8 @@ func (m *master) rememberPriorities() {
 	}
 }
 
-// isConfiguredPriority excludes the values that a supervisor sets while its server starts or stops.
+// isConfiguredPriority excludes the values that a supervisor (`gosentinel server`) sets while its server starts or stops:
+// PreparingPriority and 0. They are temporary, and must not replace the operator's ranking. A configured 0 is excluded too.
 func isConfiguredPriority(priority int) bool {
 	return priority != 0 && priority != membership.PreparingPriority
 }
@@ -79,7 +81,8 @@ func (c *Core) outranksMaster(r *replica) (by replication.Criterion, isCertain b
 	return own.Outranks(c.placement(&r.of.instance))
 }
 
-// isSwitchoverCandidate reports whether a planned switchover may promote r.
+// isSwitchoverCandidate reports whether a failback may promote r, or a finding may recommend it. In synchronous mode, only a
+// process that the record lists as a member can be shown to have every acknowledged write.
 func (c *Core) isSwitchoverCandidate(r *replica) bool {
 	m := r.of
 	isMember := !m.synchronous() || m.sync.record.HasProcess(r.runID)
@@ -105,7 +108,9 @@ func (c *Core) bestPlaced(m *master, admits func(*replica) bool) (best *replica)
 	return best
 }
 
-// preferredServer returns the address of the best replica and the criterion by which it outranks the master, or "".
+// preferredServer returns the address of the best replica and the criterion by which it outranks the master, or "". The
+// finding master-not-preferred shows them. It skips a replica that cannot save, or whose version is too new for another
+// server to follow.
 func (c *Core) preferredServer(m *master) (address, by string) {
 	hasPreference := m.synchronous() || m.options.FailbackAfter > 0
 	if !hasPreference || m.sdown || m.failover.state != stateNone {

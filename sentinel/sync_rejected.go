@@ -12,7 +12,9 @@ import (
 
 // A replica acknowledges a replicated command even if it has rejected it, so its offset overstates its data. This
 // file finds such replicas (see syncrep.Rejections) and repairs them with a forced full sync. A full sync discards
-// the replica's data, so the Sentinels agree on one replica at a time.
+// the replica's data, so the Sentinels agree on one replica at a time, in the notices that they exchange every second.
+// The record lists the members of a synchronous group: the master and the replicas that may confirm writes. A replica that
+// is marked incomplete may lack commands, and cannot join before a full sync.
 //
 // Rule: SY-19, SY-29.
 
@@ -83,7 +85,8 @@ func (c *Core) markRejecting(r *replica) {
 
 func (r *replica) isRejecting() bool { return r.process.doubt.rejections.IsFound() }
 
-// rejectingMember returns a member whose acknowledgements must not confirm writes, or nil.
+// rejectingMember returns a member whose acknowledgements must not confirm writes, or nil. Proxies cannot tell, so no lease
+// is granted to them while there is one.
 func (m *master) rejectingMember() *replica {
 	k := slices.IndexFunc(m.replicas, func(r *replica) bool { return r.isRejecting() && m.sync.isMember(r.addr) })
 	if k < 0 {

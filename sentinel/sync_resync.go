@@ -15,7 +15,7 @@ import (
 //
 // A replica with an older version than its master skips the commands that it does not know. After its upgrade it
 // continues with a partial sync and looks complete. It is therefore marked incomplete, and must take a full sync
-// before it can become a member of the synchronous group.
+// before it can become a member of the synchronous group. The record lists the members, which confirm writes.
 //
 // After a full sync, the append-only file has the previous data until its rewrite ends.
 //
@@ -49,6 +49,7 @@ func (c *Core) isIncomplete(i *instance) bool {
 	return len(incomplete) > 0 && slices.Contains(incomplete, c.replicaName(i.addr))
 }
 
+// setIncomplete sets or clears i's saved mark. A complete copy also ends the suspicion that i has rejected a command.
 func (c *Core) setIncomplete(i *instance, incomplete bool) {
 	if !incomplete {
 		i.process.doubt.rejections.Clear()
@@ -146,6 +147,7 @@ func (c *Core) mayForceFullSync(m *master) bool {
 	return c.hasSteadyMaster(m) && !c.inMaintenance(m)
 }
 
+// hasSteadyMaster reports whether no failover is in progress or likely. A full sync discards a copy that one could need.
 func (c *Core) hasSteadyMaster(m *master) bool {
 	return m.failover.state == stateNone && !m.sdown && !c.tilt
 }

@@ -16,6 +16,7 @@ import (
 //
 // This file is the elected leader's part. Votes wait for the proxies' leases to end, so no write is acknowledged after
 // the election. Every decision here therefore uses only INFO that was requested after it.
+// An election that is meant to keep the master and only change the record has the kind attempt.Dispute.
 
 // usesSyncRules reports whether selectSynchronously decides m's attempt: the mode is on, or the attempt is to turn it
 // on. Until the mode is on, a master that is down is replaced as usual.
@@ -66,7 +67,8 @@ func (c *Core) selectSynchronously(m *master) {
 	c.abortWithoutReplica(m)
 }
 
-// awaitsMembers reports whether a reachable member replica has yet to reply. It may be the best candidate.
+// awaitsMembers reports whether a reachable member replica has yet to reply. It may be the best candidate. servers[0] is the
+// master, servers[k+1] is m.replicas[k], and Info is nil without a reply since the election.
 func (c *Core) awaitsMembers(m *master, servers []syncrep.Server) bool {
 	for k, r := range m.replicas {
 		reachable := (r.connected() || r.reconnecting()) && !r.sdown
@@ -292,7 +294,8 @@ func (c *Core) verifyPromotion(m *master, i *instance) bool {
 	return kept
 }
 
-// recordPromotion adopts the record of the new config epoch, with i as its master.
+// recordPromotion adopts the record of the new config epoch, with i as its master. If the members' offsets showed that i has
+// every write, the record keeps the previous replication ID, so members that still have it count in the next failover.
 //
 // Rule: SY-6.
 func (c *Core) recordPromotion(m *master, i *instance, a syncrep.Attempt) {
@@ -315,8 +318,9 @@ func (c *Core) finishRestore(m *master) {
 	m.election.ResetBackoff()
 }
 
-// queryDurability queries the appendfsync settings of the record's master after it has restarted. The server is looked
-// up by address, because it is still monitored as a replica if its promotion was never announced.
+// queryDurability queries the appendfsync settings of the record's master after it has restarted. With appendfsync always,
+// its file has every acknowledged write, so it can stay the master if too few members have kept their data. The server is
+// looked up by address, because it is still monitored as a replica if its promotion was never announced.
 //
 // Rule: SY-10.
 func (c *Core) queryDurability(m *master) {

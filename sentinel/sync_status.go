@@ -109,6 +109,7 @@ func (c *Core) leaseWithholdReason(m *master) syncrep.Withheld {
 	return syncrep.NotWithheld
 }
 
+// wantedSyncReplicas includes this Sentinel's own setting, which the combined target reflects only after the next stepSync.
 func (m *master) wantedSyncReplicas() int { return max(m.sync.target, m.options.SyncReplicas) }
 
 // withheldLeases adds to leaseWithholdReason the facts that describe its reason.
@@ -133,7 +134,7 @@ func (c *Core) withheldLeases(m *master) diagnose.WithheldLeases {
 	return w
 }
 
-// syncBlockage returns the reason why a group in synchronous mode accepts no writes.
+// syncBlockage returns the reason why a group in synchronous mode accepts no writes, or NotBlocked. It is only reported.
 func (c *Core) syncBlockage(m *master, servers []syncrep.Server) syncrep.Blockage {
 	return m.sync.record.Blockage(syncrep.GroupState{
 		CanElect: c.usableSentinels(m) >= quorum.Need(m.voters(), m.options.Quorum), IsPartitioned: c.isPartitionedFromMaster(m), IsMasterDown: m.sdown,
@@ -235,7 +236,8 @@ func (c *Core) logOldProxy(m *master) {
 }
 
 // isPartitionedFromMaster reports whether a peer still reaches a master that does not respond to this Sentinel. Only a
-// peer's reply from well after the start of SDOWN counts, because the peer may just detect the failure later.
+// peer's reply from well after the start of SDOWN counts, because the peer may just detect the failure later. Explanations
+// use it, in every mode, to tell a network partition from a failed master.
 func (c *Core) isPartitionedFromMaster(m *master) bool {
 	// Sentinels notice a dead master up to one PING period apart, which is at most a second.
 	const detectionSpread = 2 * time.Second
