@@ -11,9 +11,10 @@ import (
 	"gosentinel/sentinel/event"
 )
 
-// A migration into a single server looks like a restored configuration file, so the Sentinels adopt its
-// source. If an operator then promotes the configured server, they return to it and forget the source.
-// Redis Sentinel would have monitored only that server all along.
+// During a migration, the configured master (the seed) replicates from a server outside the group (its source). If the seed
+// has no replicas, that looks like a configuration file from before a failover, so the Sentinels adopt the source as the
+// master. If an operator then promotes the seed (the cutover), they return to it and forget the source. Redis Sentinel would
+// have monitored only the seed all along.
 //
 // Rule: D-18.
 
@@ -42,7 +43,8 @@ func (c *Core) seedLeftFor(m *master, addr replication.Addr) leftSeed {
 	return leftSeed{addr: m.addr, isWitnessed: m.ballot.Epoch == m.configEpoch}
 }
 
-// isWitnessedSeed reports whether r is the configured server, and this Sentinel voted to adopt its source instead.
+// isWitnessedSeed reports whether r is the configured server, and this Sentinel voted to adopt its source instead. Only such
+// a Sentinel watches r for a cutover.
 func (r *replica) isWitnessedSeed() bool {
 	return r.of.left.isWitnessed && r.addr.Same(r.of.left.addr)
 }
@@ -76,7 +78,8 @@ func (m *master) cutOverTarget() *replica {
 	return r
 }
 
-// cutOverSince is from when an election is needed to return to the promoted configured server, or never.
+// cutOverSince is from when an election is needed to return to the promoted configured server, or never. The delay gives a
+// leader that has promoted it time to announce that.
 func (m *master) cutOverSince() time.Duration {
 	if m.cutOverTarget() == nil {
 		return never
@@ -84,7 +87,8 @@ func (m *master) cutOverSince() time.Duration {
 	return m.left.promotedAt + adoptAfter
 }
 
-// followCutOver moves the configuration to r once it has reported its role since the election.
+// followCutOver makes r, the promoted seed, the master again once INFO from after the election confirms its role. No server
+// is sent a command, because r is a master already and the source belongs to another deployment.
 func (c *Core) followCutOver(m *master, r *replica) {
 	f := &m.failover
 	if r.infoAt <= f.electedAt {
@@ -114,7 +118,8 @@ func (m *master) endsMigration(addr replication.Addr, isLeader bool) bool {
 	return m.left.promotedAt != 0 || !m.sdown
 }
 
-// forgetSource removes the adopted master and its replicas, which a switch has just turned into replicas of m.
+// forgetSource removes the adopted master and its replicas, which a switch has just turned into replicas of m. They belong
+// to the deployment that was migrated from, and would otherwise be pointed to m.
 func (c *Core) forgetSource(m *master) {
 	for len(m.replicas) > 0 {
 		c.removeReplica(m, m.replicas[0])

@@ -13,16 +13,17 @@ import (
 
 // A master whose disk has stalled keeps acknowledging writes that its file lacks, and a cold start
 // prefers that file. This file moves the role away with the coordinated failover that an operator
-// would request. Only synchronous and supervised groups promise a bound on that loss. Others keep a
-// master that responds, as with Redis Sentinel.
+// would request. Only synchronous groups, and those whose servers run under gosentinel's supervisor, guarantee a bound on
+// that loss. Others keep a master that responds, as with Redis Sentinel. A disk is Stalled when INFO shows repeatedly
+// delayed fsyncs. The stall is Persistent, and justifies a switchover, once those delays span 5 s and still continue.
 //
 // Rule: SY-25.
 
 // diskSwitchoverTurn separates the Sentinels' attempts. They see a stall up to one poll apart.
 const diskSwitchoverTurn = fastInfoPeriod
 
-// stepDiskSwitchover schedules and prepares a switchover while the master's disk is stalled. It needs no deadline,
-// because it runs after each INFO reply.
+// stepDiskSwitchover schedules and prepares a switchover while the master's disk is stalled. It needs no deadline, because
+// it runs after each INFO reply. The Sentinels take turns by rank, so that they do not split the vote.
 func (c *Core) stepDiskSwitchover(m *master) {
 	s := &m.diskSwitchover
 	if !m.process.fsyncs.Stalled() {
@@ -119,8 +120,8 @@ func (c *Core) startDiskSwitchover(m *master, want failoverRequest, obstacle ref
 	c.startRequested(m, want)
 }
 
-// withoutStalledRewrite removes CONFIG REWRITE from a role change if i's disk has stalled. The
-// command would block the server, whose acknowledgements the new master may need.
+// withoutStalledRewrite removes CONFIG REWRITE from a role change in a synchronous group if i's disk has stalled. The
+// command would block the server, whose acknowledgements the new master may need to accept writes.
 func (i *instance) withoutStalledRewrite(cmds [][]string) [][]string {
 	if !i.of.synchronous() || !i.process.fsyncs.Stalled() {
 		return cmds

@@ -10,6 +10,9 @@ import (
 	"gosentinel/sentinel/internal/problems"
 )
 
+// In a dispute, Sentinels announce different masters in the same config epoch. A displaced peer has no say in it, because
+// the process at its address may be another Sentinel, which would then count twice.
+
 // noteConflictingHello handles a hello in which p announces another master in this Sentinel's config epoch. Neither
 // configuration can replace the other, so if the conflict lasts for a publish period, an election must settle it in a
 // new epoch.
@@ -74,8 +77,8 @@ func (c *Core) resolveDispute(m *master) {
 	c.switchMaster(m, to, "")
 }
 
-// confirmMaster ends an attempt by giving the same address the attempt's epoch. Peers that had
-// another address switch to it (B-432).
+// confirmMaster ends an attempt by giving the same address the attempt's epoch. Peers that had another address switch to it
+// (B-432). That settles a dispute, and also ends an election in synchronous mode that keeps or restores the master.
 func (c *Core) confirmMaster(m *master) {
 	c.setConfigEpoch(m, m.failover.epoch)
 	c.event(event.FailoverEnd, &m.instance, "")
@@ -97,6 +100,8 @@ func (m *master) disputeClaims() []dispute.Claim {
 	return claims
 }
 
+// disputeClaim gathers what dispute.Settle compares for addr. A server that is unknown or disconnected gets no INFO in its
+// claim, so it is neither selected nor awaited.
 func (m *master) disputeClaim(addr replication.Addr) dispute.Claim {
 	claim := dispute.Claim{Votes: m.countAnnouncers(addr)}
 	if i := m.instanceAt(addr); i != nil && i.connected() {

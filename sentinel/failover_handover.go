@@ -15,6 +15,10 @@ import (
 // its data with the successor's, so adopting the successor loses nothing, whereas any other choice would lose the
 // writes that the successor has accepted since. An ordinary election adopts it, without an outage.
 //
+// A switchover is a planned handover, during which the master's writers are paused. It is stuck if FAILOVER does not finish,
+// or if the master is stranded: demoted, while its target was never promoted. A vote is unfinished until a configuration
+// of its epoch or a later one is known.
+//
 // Rule: G-30, E-82.
 
 // handoverState tracks a master that runs a FAILOVER command or is being made a master again.
@@ -123,7 +127,8 @@ func (c *Core) peerMayRunSwitchover(m *master) bool {
 	return !m.sdown && c.hasUnfinishedVoteForPeer(m) && c.now.Mono < m.ballot.HeardAt()+peerSwitchoverWindow
 }
 
-// hasUnfinishedVoteForPeer reports whether this Sentinel voted for a known peer in an election that has no result yet.
+// hasUnfinishedVoteForPeer reports whether this Sentinel voted for a known peer in an election that has no result yet. That
+// peer may be changing the servers' roles.
 func (c *Core) hasUnfinishedVoteForPeer(m *master) bool {
 	return m.ballot.Unfinished(m.configEpoch) && m.ballot.Vote != c.self() && m.ballot.Vote != ""
 }
@@ -253,7 +258,8 @@ func (c *Core) selectSuccessor(m *master) {
 	m.election.PauseBriefly(c.now.Mono + time.Second)
 }
 
-// confirmReinstated ends the outage when a master that was promoted again reports that role.
+// confirmReinstated runs when m reports the master role. If this Sentinel has restored that role with SLAVEOF NO ONE, the
+// attempt has worked, so the election backoff is reset and does not delay the next failover.
 func (m *master) confirmReinstated() {
 	if m.reinstated {
 		m.reinstated = false

@@ -14,8 +14,8 @@ import (
 	"gosentinel/sentinel/internal/refusal"
 )
 
-// A manual failover tries at most maxManualEpochs epochs, and waits at most maxRivalWait for another Sentinel's failover,
-// because an operator is waiting (E-62, E-63).
+// After a split vote, a manual failover tries at most maxManualEpochs further epochs. It waits at most maxRivalWait for
+// another Sentinel's failover. Both are small because an operator is waiting (E-62, E-63).
 const (
 	maxManualEpochs = 3
 	maxRivalWait    = 2 * time.Second
@@ -51,8 +51,9 @@ func (c *Core) startRequested(m *master, want failoverRequest) {
 	}
 }
 
-// decideManualElection decides how a manual failover continues while it lacks the votes: it waits, tries a new epoch, aborts, or
-// is forced.
+// decideManualElection decides how a manual failover continues while it lacks the votes: it waits, tries a new epoch,
+// aborts, or is forced. A forced failover continues without the votes, as in Redis Sentinel. COORDINATED and
+// cluster shards are never forced. Where proxies may still write to the old master under a lease, only FORCE allows it.
 //
 // Rule: E-62, E-63, G-15.
 func (c *Core) decideManualElection(m *master) {
@@ -140,8 +141,8 @@ func (c *Core) summarizeVoteReplies(m *master) (isWithheld, isEpochTaken, awaits
 	return isWithheld, isEpochTaken, awaitsReply
 }
 
-// refusedOutdatedRecord reports whether p refused a manual failover's vote request that carried
-// an earlier synchronous record. It may grant the same request with the current one.
+// refusedOutdatedRecord reports whether p refused a manual failover's vote request that carried an earlier synchronous
+// record (the list of members). It may grant the same request with the current one, so the caller waits.
 //
 // Rule: E-62, SY-7.
 func (p *peer) refusedOutdatedRecord() bool {
@@ -184,7 +185,7 @@ func (c *Core) manualVoteDeadline(m *master) time.Duration {
 	for _, p := range m.peers {
 		roundTrip = max(roundTrip, p.link.rtt)
 	}
-	wait := quorum.ForceAfter(roundTrip)
+	wait := quorum.ForceAfter(roundTrip) // 100 ms plus four round trips, at most 500 ms
 	if m.usesLeases() {
 		wait += lease.MaxDuration // unreachable peers may have granted leases, which must expire first
 	}

@@ -95,7 +95,8 @@ func (c *Core) assertLeadership(i *instance) {
 	invariant.That(c.ownVoteCounts(m) && !c.disk.Blocking, "S-3", "promotion in epoch %d, which cannot be written to disk", f.epoch)
 }
 
-// sendAlone sends SLAVEOF outside a transaction. aloneReply sends the follow-up commands.
+// sendAlone sends SLAVEOF outside a transaction, and aloneReply sends the follow-up commands. It repeats a refused
+// promotion, promotes in a switchover without FAILOVER, and restores the role of the configured master.
 func (c *Core) sendAlone(i *instance, to replication.Addr) { c.resendAlone(i, order{to: to}) }
 
 // resendAlone is sendAlone for an existing order. It waits for no write, because it reveals nothing that the refused
@@ -255,7 +256,8 @@ func (c *Core) followUpReply(i *instance, v resp.Value) {
 // roleChangeLogPeriod is how long an identical error of one instance is not logged again.
 const roleChangeLogPeriod = time.Minute
 
-// logRoleChangeError logs an error reply to a role change. Such commands are retried, so repetitions are suppressed.
+// logRoleChangeError logs why a role change, a switchover or a repair of replication failed or cannot start. All of these
+// are retried, so repetitions are suppressed.
 func (c *Core) logRoleChangeError(i *instance, what, text string) {
 	line := what + ": " + c.printableError(i.link, text)
 	if i.loggedError == line && c.now.Mono-i.loggedErrorAt < roleChangeLogPeriod {

@@ -19,7 +19,7 @@ import (
 //
 // Rule: G-24.
 
-// pauseWriters starts or renews the pause on m. The pause is short, so that it soon expires if the leader crashes.
+// pauseWriters starts or renews the pause on m. The pause lasts 2 s, so that it soon expires if the leader crashes.
 func (c *Core) pauseWriters(m *master, p pending) {
 	m.failover.switchover.RecordPause(c.now.Mono)
 	c.sendNow(&m.link.cmd, p, []string{m.commandName("CLIENT"), "PAUSE", itoa(int(ms(switchover.PauseLength))), "WRITE"})
@@ -32,7 +32,8 @@ func (c *Core) unpause(i *instance) {
 	}
 }
 
-// awaitsUnpause reports whether i is a former master that stays paused until it has replied to its demotion.
+// awaitsUnpause reports whether i is a former master that stays paused until it has replied to its demotion. It is sent no
+// hellos meanwhile, because the pause would block PUBLISH and every command behind it.
 func (i *instance) awaitsUnpause() bool {
 	f := &i.of.failover
 	if i.kind == kindMaster && (f.demoteLater || f.switchover.IsRewritingConfig) && f.switchover.IsPaused {
@@ -91,8 +92,9 @@ func (c *Core) undoOwnDemotion(m *master) {
 	c.undoDemotion(m)
 }
 
-// undoDemotion makes m a master again after an incomplete switchover without
-// FAILOVER. Its configuration file was not rewritten, so it needs no follow-up commands.
+// undoDemotion makes m a master again after an incomplete switchover without FAILOVER. Its configuration file was not
+// rewritten, so it needs no follow-up commands. It needs the leadership, like any promotion. The caller is the leader that
+// demoted m, or a later one that has found m stranded.
 //
 // Rule: G-36.
 func (c *Core) undoDemotion(m *master) {

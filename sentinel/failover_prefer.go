@@ -12,7 +12,7 @@ import (
 // preferenceRanks ranks the values of the candidate setting, the best lowest. "normal" and no value rank 0.
 var preferenceRanks = map[string]int{"prefer": -1, "avoid": 1}
 
-// candidateSetting returns the value of the candidate setting for r, or "".
+// candidateSetting returns how the operator wants r treated in a promotion: "prefer", "normal", "avoid", "never" or "".
 func (c *Core) candidateSetting(r *replica) string { return c.candidateSettingOf(&r.instance) }
 
 // candidateSettingOf returns the value of the candidate setting for any server, or "".
@@ -33,7 +33,8 @@ func (c *Core) zoneRank(i *instance) int {
 // zone returns the zone of i, by the zone-of lines or its INFO.
 func (c *Core) zone(i *instance) string { return c.names.Zone(c.globalConf.Zones, i.addr, i.info.Zone) }
 
-// hasEnoughGoodReplicas reports whether min-good-replicas permits a failover. The setting does not restrict manual failovers.
+// hasEnoughGoodReplicas reports whether min-good-replicas permits a failover. The setting does not restrict manual
+// failovers. A value of 1 needs no count, because a promotion needs an eligible replica anyway.
 //
 // Rule: G-46.
 func (c *Core) hasEnoughGoodReplicas(m *master) bool {

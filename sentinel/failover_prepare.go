@@ -40,7 +40,7 @@ type preparation struct {
 }
 
 // prepareFailover queries m and the replicas that could be promoted. preparation.act decides on the request when they have
-// replied.
+// replied. id is 0 for this Sentinel's own requests: a failback, or a switchover away from a stalled disk.
 //
 // Rule: G-12.
 func (c *Core) prepareFailover(m *master, id ReqID, want failoverRequest) {
@@ -158,8 +158,8 @@ func (p *preparation) act(c *Core) {
 	}
 }
 
-// coordinateIfPossible turns a plain request into a coordinated one, unless that would be refused or
-// select another replica.
+// coordinateIfPossible turns a plain request into a coordinated one, unless that would be refused or select another replica.
+// It applies only to a synchronous group, whose old master then needs no full sync and stays a member.
 //
 // Rule: SY-20.
 func (c *Core) coordinateIfPossible(p *preparation) {
@@ -181,7 +181,8 @@ func (p *preparation) hasReplied(i *instance) bool {
 	return i.infoQueriedAt >= p.startedAt && !i.infoPoll.isAwaited && (probed || !p.sendsProbes)
 }
 
-// refusesAck reports whether the probe showed that r rejects REPLCONF GETACK.
+// refusesAck reports whether the probe showed that r rejects REPLCONF GETACK. r then acknowledges its offset only once a
+// second, so FAILOVER may pause the writers for that long.
 func (p *preparation) refusesAck(r *replica) bool {
 	return switchover.RefusesAck(p.probeReplies[&r.instance])
 }
@@ -233,7 +234,8 @@ func (c *Core) dryRunReply(p *preparation, target *replica, refused, obstacle re
 	return lines
 }
 
-// useDefaultTimeout sets the timeout of a request that has none of its own.
+// useDefaultTimeout limits the pause of the writers for a request without TIMEOUT. The limit is normally below down-after,
+// because a peer whose hello blocks on the paused master would otherwise mark it SDOWN.
 func (p *preparation) useDefaultTimeout(target *replica) {
 	p.want.timeout = switchover.DefaultTimeout(p.of.downAfter, p.refusesAck(target))
 }

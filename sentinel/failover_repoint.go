@@ -8,6 +8,9 @@ import (
 	"gosentinel/sentinel/event"
 )
 
+// To repoint a replica is to send it SLAVEOF with the new master's address. It then holds one of parallel-syncs slots. The
+// switch (+switch-master) does not wait for all replicas, so repointing continues after it for those marked awaitsRepoint.
+
 // reconfWait is how long the switch waits for replicas to follow the new master. Most link within milliseconds. One
 // that cannot, or that needs a long full sync, would otherwise delay +switch-master for up to failover-timeout.
 //
@@ -91,7 +94,8 @@ func (c *Core) repointRemaining(m *master) {
 	}
 }
 
-// endRepointing stops repointing the replicas that the last failover left. repointIfStray corrects any that remain.
+// endRepointing stops repointing the replicas that the last failover left. repointIfStray corrects any that remain. A new
+// attempt calls it too, because no command of the previous epoch may be sent in the new one.
 func (c *Core) endRepointing(m *master) {
 	if m.repointUntil == never {
 		return
@@ -173,6 +177,7 @@ func (c *Core) fillSlots(m *master) {
 		if r.awaitsRepoint && r.infoAt == never {
 			continue
 		}
+		// Wait while a majority announces another master, or while repointing could erase a synchronous member's data.
 		if r.awaitsRepoint && c.outvoted(m) || !c.ensureSafeToRepoint(m, r) {
 			continue
 		}
@@ -262,7 +267,7 @@ func (c *Core) reconfDue(m *master) time.Duration {
 	return min(m.reconfEnd(), c.slotsDue(m))
 }
 
-// slotEnd is when r loses its slot unless it is synchronizing.
+// slotEnd is when r loses its slot unless it is synchronizing: by default just over 10 s after SLAVEOF was sent.
 func (c *Core) slotEnd(r *replica) time.Duration {
 	return r.sentAt + c.params.SlaveReconfTimeout + 1
 }

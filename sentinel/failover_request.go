@@ -93,7 +93,8 @@ func (c *Core) failoverCommand(in Request) {
 		bad = refusal.ForceShard
 	}
 	want = want.adaptedTo(m)
-	// A replica may have finished its sync since its last INFO, so prepare queries it again.
+	// A replica may have finished its sync since its last INFO, so prepareFailover queries it again.
+	// Guarded says that the request would be refused only to protect a healthy master from a replica that is not in sync.
 	recheck := bad == nil && m.failover.state == stateNone && c.manualDecision(m, &want).Guarded
 	if bad == nil && !want.dryRun && !recheck {
 		bad = c.failoverRefusal(m, &want)
@@ -162,8 +163,8 @@ func (c *Core) failoverRefusal(m *master, want *failoverRequest) refusal.Reason 
 	return nil
 }
 
-// prefersCoordination reports whether a plain failover is coordinated if the servers allow it. The
-// old master then needs no full sync, and stays a member.
+// prefersCoordination reports whether a plain failover is coordinated if the servers allow it. The old master then needs no
+// full sync, and stays a member of the synchronous group, whose acknowledgements count for writes.
 //
 // Rule: SY-20.
 func (w *failoverRequest) prefersCoordination(m *master) bool {
@@ -176,8 +177,8 @@ func (w *failoverRequest) replacesElection(m *master) bool {
 	return w.force && m.failover.state == stateWaitStart
 }
 
-// protectsLeases reports whether the failover must win an election because of proxies.
-// Leases delay only votes, so they cannot stop a promotion that needs none.
+// protectsLeases reports whether the failover must win an election because of proxies. A lease lets a proxy write to the
+// master, and its grantor delays its vote until it ends. Leases therefore cannot stop a promotion that needs no votes.
 //
 // Rule: P-29.
 func (w *failoverRequest) protectsLeases(m *master) bool { return !w.force && m.usesLeases() }

@@ -6,7 +6,9 @@ import (
 	"gosentinel/replication"
 )
 
-// snapshotFollowers remembers, when m goes SDOWN, which replicas followed it until then.
+// snapshotFollowers remembers, when m goes SDOWN, which replicas followed it until then. If one of them later reports the
+// master role, this shows that it had m's data, so a leader may adopt it. An attempt without SDOWN takes the snapshot at its
+// start.
 //
 // Rule: E-54 (b).
 func (c *Core) snapshotFollowers(m *master) {
@@ -16,8 +18,9 @@ func (c *Core) snapshotFollowers(m *master) {
 	}
 }
 
-// mayHaveBeenPromoted reports whether a replica of m may have been promoted in this outage without an announcement:
-// this Sentinel knows of a vote for a peer, or has itself sent a promotion that was never confirmed.
+// mayHaveBeenPromoted reports whether a replica of m may have been promoted in this outage without an announcement: this
+// Sentinel knows of a vote for a peer, or has itself sent a promotion that was never confirmed. The selection then needs
+// INFO from after its own election, to find that replica instead of promoting a second one.
 //
 // Rule: E-54 (d).
 func (c *Core) mayHaveBeenPromoted(m *master) bool {

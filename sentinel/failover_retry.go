@@ -46,7 +46,8 @@ func (c *Core) noteReconnected(l *link) {
 	}
 }
 
-// hasActiveLeader reports whether this Sentinel, or the peer that has its vote, is failing m over.
+// hasActiveLeader reports whether this Sentinel, or the peer that has its vote, is failing m over. That leader may be
+// waiting for a replica's reply, and would promote it as soon as it arrives.
 func (c *Core) hasActiveLeader(m *master) bool {
 	return m.failover.state >= stateSelectSlave || c.awaitsLeader(m)
 }
@@ -80,7 +81,8 @@ func (c *Core) retryEnd(m *master) time.Duration {
 	return max(m.retry.until, m.retry.replicaBackAt+m.downAfter)
 }
 
-// showsMasterRunning reports whether r still receives from a master that does not reply to this Sentinel.
+// showsMasterRunning reports whether r still receives from a master that does not reply to this Sentinel. An idle master
+// pings its replicas every 10 s by default, so older data is no evidence.
 func (c *Core) showsMasterRunning(r *replica) bool {
 	isRecent := r.info.LastIO <= replication.MasterPingPeriod+time.Second // INFO rounds to seconds
 	return r.reportedOnThisConnection() && !r.isStray() && isRecent && c.mayBeStreaming(r)

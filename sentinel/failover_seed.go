@@ -27,12 +27,13 @@ func (m *master) isSeed() bool {
 	return m.configEpoch == 0 && !m.copies.history.Known() && !m.belongsToCluster()
 }
 
-// isLinkedSeed reports whether m is a seed and a working replica.
+// isLinkedSeed reports whether m is a seed and a working replica. Reports use it to explain why m accepts no writes.
 func (m *master) isLinkedSeed() bool {
 	return m.isSeed() && m.role == replication.Replica && m.info.LinkUp
 }
 
-// seedAdvice returns the operator's next step for a seed that may be migrating, or "".
+// seedAdvice returns the operator's next step for a seed that may be migrating, or "". Such a seed has replicas of its own
+// and replicates from outside the group. The Sentinels may then wait, because only an operator can end a migration.
 func (c *Core) seedAdvice(m *master) string {
 	if !m.isLinkedSeed() || len(m.info.Replicas) == 0 || c.sourceOf(&m.instance) != bestcopy.Outside {
 		return ""
@@ -54,8 +55,9 @@ func (c *Core) seedFacts(m *master) *bestcopy.Seed {
 	return seed
 }
 
-// recordSeedClaim notes a hello on a seed's channel that announces the master of another group: one with
-// another name, or one that has never failed over and so cannot have replaced the seed.
+// recordSeedClaim notes a hello on a seed's channel that announces the master of another group: one with another name, or
+// one that has never failed over and so cannot have replaced the seed. Such a claim suggests that the seed's source belongs
+// to that group, and must not be adopted as this group's master.
 func (c *Core) recordSeedClaim(h *hello.Message, from *instance) {
 	if from == nil || from.kind != kindMaster || !from.of.isSeed() {
 		return

@@ -10,7 +10,10 @@ import (
 	"gosentinel/sentinel/internal/failovertext"
 )
 
-// The leader waits here for the INFO that a decision needs, and then carries the decision out.
+// The leader waits here for the INFO that a decision needs, and then carries the decision out. A decision is package
+// bestcopy's choice among the master and its replicas. Its Basis is the reason: Current means a replica with the master's
+// data apart from replication lag, and Upstream means the server that the configured master replicates from. A shard is
+// a Redis Cluster master with its replicas. A replica is tried once its promotion has failed in this attempt.
 
 // Waits of the selection, counted from the election or, for replyWait, from when INFO was
 // requested (E-50).
@@ -43,7 +46,8 @@ func (m *master) awaitsNodeAheadOf(best *replica) bool {
 	})
 }
 
-// electionMaySucceed reports whether an election can achieve anything, now or when the requested INFO arrives.
+// electionMaySucceed reports whether an election can achieve anything, now or when the requested INFO arrives. If not, this
+// Sentinel delays its own election, so that a peer that sees a promotable server goes first.
 //
 // Rule: E-14.
 func (c *Core) electionMaySucceed(m *master) bool {
@@ -142,7 +146,8 @@ func (r *replica) awaitedAfterReset() bool {
 	return (reconnected || r.reconnecting()) && !r.sdown && !r.tried
 }
 
-// pollAndAwaitMaster reports whether d depends on the master's own INFO, and requests it if it is too old.
+// pollAndAwaitMaster reports whether the selection must wait for INFO that the master sends after the election, and requests
+// it. A master that responds may have the best copy or a new role, unless d is an ordinary failover to a current replica.
 func (c *Core) pollAndAwaitMaster(m *master, d *decision) bool {
 	electedAt := m.failover.electedAt
 	replacesEmptyMaster := m.failover.kind.IsManual() && m.info.Empty
@@ -225,7 +230,7 @@ func (c *Core) selectServer(m *master) {
 	}
 }
 
-// logChoice records what the leader knows against the server that it promotes.
+// logChoice warns if the selected server may lack data, and records that risk, so that the switch reports lost writes.
 //
 // Rule: D-8, D-12.
 func (c *Core) logChoice(m *master, d *decision) {
@@ -301,8 +306,8 @@ func (c *Core) selectEnd(m *master) time.Duration {
 	if m.sdown && m.election.Failed[c.self()] {
 		end += selectionTimeout
 	}
-	// With a short failover-timeout, the voters' locks end first. Each new leader would then restart the wait,
-	// indefinitely.
+	// A vote locks its voter for at most Limit, half the election timeout. With a short failover-timeout, the locks end
+	// first, and each new leader would restart the wait indefinitely. The wait therefore ends shortly before the locks do.
 	if bound := m.ballot.CastAt() + m.timing(c).Limit()*7/8; bound > f.stateSince && !f.forced {
 		return min(end, bound)
 	}

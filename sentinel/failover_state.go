@@ -61,20 +61,23 @@ func (f *failover) begin(kind attempt.Kind, epoch quorum.Epoch, now time.Duratio
 	*f = failover{state: stateWaitStart, epoch: epoch, startedAt: now, stateSince: now, kind: kind}
 }
 
-// startManual starts a manual failover with the given options.
+// startManual starts a failover that follows the rules of a manual one, although no client awaits a reply. restoreRole uses
+// it to move a cluster's master back to its preferred node.
 func (c *Core) startManual(m *master, want failoverRequest) {
 	c.startAttempt(m, attempt.Manual)
 	m.failover.manualOptions = want
 }
 
-// notePromotionSent records that some server may become a master through this attempt.
+// notePromotionSent records that some server may become a master through this attempt. That cannot be taken back, so an
+// abandoned replica is then remembered as possibly promoted.
 func (f *failover) notePromotionSent() { f.promotionWasSent = true }
 
-// restartPromotionWait gives the promoted replica the full time to report its new role.
+// restartPromotionWait gives the promoted replica the full time to report its new role. It is used while a cluster node that
+// has taken over gets a higher epoch: that node accepts writes, which another candidate would discard.
 func (f *failover) restartPromotionWait(now time.Duration) { f.sentAt = now }
 
 // awaitLearnedReplicas delays the selection, so that replicas that a peer has just named can reply.
 func (f *failover) awaitLearnedReplicas(now time.Duration) { f.learnedReplicasUntil = now + replyWait }
 
-// countPoll counts an INFO reply of the promoted replica.
+// countPoll counts an INFO reply of the promoted replica. The polling interval doubles with each, from 10 ms to 100 ms.
 func (f *failover) countPoll() { f.polls++ }

@@ -11,6 +11,9 @@ import (
 	"gosentinel/sentinel/internal/pacing"
 )
 
+// A stray replica claims the master role or follows another server than the monitored master. This file decides when to
+// point one of the latter kind back. A detached replica was given a placeholder source by a Sentinel, to protect its data.
+
 // following records whether and since when a replica follows the monitored master.
 type following struct {
 	follows    bool          // its last INFO as a replica named the monitored master
@@ -91,7 +94,8 @@ func (m *master) sourceReplicaOf(r *replica) *replica {
 	return nil
 }
 
-// noteMove records when r joins or leaves the master.
+// noteMove records when r joins or leaves the master. A replica that has joined was not left behind by a failover. Repeated
+// departures suggest that another group's Sentinels claim r too, so each doubles the wait before it is pointed back.
 //
 // Rule: R-24, B-523.
 func (c *Core) noteMove(r *replica) {
@@ -158,7 +162,7 @@ func (m *master) confirmsReplica(r *replica) bool {
 // infoEntryOf is r's entry in m's INFO, or nil.
 func (m *master) infoEntryOf(r *replica) *replication.Reported { return m.info.EntryOf(r.addr) }
 
-// streamsTo reports whether m lists r as online.
+// streamsTo reports whether m lists r as online, which the FAILOVER command requires of its target.
 func (m *master) streamsTo(r *replica) bool {
 	rep := m.infoEntryOf(r)
 	return rep != nil && rep.Online

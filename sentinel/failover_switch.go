@@ -81,8 +81,9 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 	c.publishSwitch(m, by)
 }
 
-// missedSwitch reports whether the switch that a peer announces may have happened before this
-// process started, so that its time is unknown.
+// missedSwitch reports whether the switch that a peer announces may have happened before this process started, so that its
+// time is unknown. That is so if this process has seen no switch, has never seen the old master serve, and has not voted in
+// the new epoch.
 //
 // Rule: O-37.
 func (m *master) missedSwitch() bool {
@@ -137,7 +138,8 @@ func (c *Core) resetForNewMaster(m *master, promotedLink *link, promoted *replic
 	c.touch(i)
 }
 
-// rebuildReplica creates a replica that uses an existing link.
+// rebuildReplica creates a replica that uses the existing link l instead of the one that newReplica gives it, so that its
+// connections and queued commands outlast a switch.
 func (c *Core) rebuildReplica(m *master, addr replication.Addr, l *link) *replica {
 	r := c.newReplica(m, addr)
 	c.discardLink(r.link)
@@ -145,7 +147,7 @@ func (c *Core) rebuildReplica(m *master, addr replication.Addr, l *link) *replic
 	return r
 }
 
-// forgetTime marks the time of the switch as unknown.
+// forgetTime marks the time of the switch as unknown, when a joining Sentinel has merely learned the master from a peer.
 func (s *switched) forgetTime() { s.wall = 0 }
 
 // switched remembers the last change of address.
@@ -156,7 +158,8 @@ type switched struct {
 	count uint32        // switches since this process started
 }
 
-// newDemotedReplica adds the previous master as a replica, with what was known about it.
+// newDemotedReplica adds the previous master as a replica, with what was known about it. Unless it is in a shard, its
+// clients will be disconnected, because they may still treat it as the master.
 func (c *Core) newDemotedReplica(m *master, addr replication.Addr, l *link, runID string, record replication.Record, p process) {
 	r := c.rebuildReplica(m, addr, l)
 	c.expectStaleClients(r)

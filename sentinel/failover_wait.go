@@ -11,7 +11,8 @@ import (
 )
 
 // This file covers the time between sending a promotion and its confirmation, on the leader and on
-// its voters.
+// its voters. A promotion is late after promotion.Grace (2 s). In a Redis Cluster, the selected node either requests its
+// cluster's votes or, in a takeover, claims the slots without them.
 
 // sentPromotion identifies the latest promotion that a replica was sent.
 type sentPromotion struct {
@@ -104,8 +105,9 @@ func (c *Core) pendingPromotion(m *master) promotion.Pending {
 	return p
 }
 
-// isLastResort reports whether to keep waiting for a selected replica that is SDOWN. Its promotion
-// may simply take longer than down-after.
+// isLastResort reports whether to keep waiting for a selected replica that is SDOWN. Its promotion may simply take longer
+// than down-after. The leader waits only if no other replica is eligible, and the wait does not keep clients from a working
+// master.
 func (c *Core) isLastResort(m *master) bool {
 	f := &m.failover
 	switch {
@@ -135,7 +137,8 @@ func (c *Core) mayConfirm(m *master, r *replica) bool {
 	return !c.isLate(r) || c.checkLeadership(m) == promotion.Held
 }
 
-// acceptLatePromotion returns to an abandoned replica that has become a master before its replacement.
+// acceptLatePromotion returns to an abandoned replica that has become a master before its replacement. It may already accept
+// writes, which its demotion would lose.
 //
 // Rule: E-53.
 func (c *Core) acceptLatePromotion(m *master, r *replica) {
@@ -209,9 +212,9 @@ func (c *Core) restartSelection(m *master) {
 	c.touch(&m.node)
 }
 
-// lockExtension is how much longer than usual a renewed vote locks this Sentinel, because its own
-// view of the replicas suggests that a promotion is in progress. Without such a sign, the leader
-// may be the one that is partitioned, and a peer must be able to replace it.
+// lockExtension is how much longer than usual a renewed vote locks this Sentinel, because its own view of the replicas
+// suggests that a promotion is in progress. Without such a sign, the leader may be the one that is partitioned, and a peer
+// must be able to replace it. While it is locked, this Sentinel votes for no other candidate.
 //
 // Rule: E-11.
 func (c *Core) lockExtension(m *master) time.Duration {

@@ -10,6 +10,8 @@ import (
 	"gosentinel/sentinel/status"
 )
 
+// A finding is a problem that a Sentinel has diagnosed and reports to operators in its log, its API and SENTINEL FINDINGS.
+
 const (
 	findingsPeriod   = 10 * time.Second // how often a master's findings are checked for the log
 	maxListedReasons = 8                // the most per-instance reasons that one message lists
@@ -23,8 +25,9 @@ type findingSchedule struct {
 	log  diagnose.Log
 }
 
-// stepResendsAndFindings tracks the impairment of synchronous mode in every step. Every findingsPeriod, it also resends
-// unacknowledged commands and this host's status to the peers, and logs the changes in m's findings.
+// stepResendsAndFindings tracks in every step how long proxies have accepted no writes in synchronous mode. The rest is
+// unrelated work that shares one timer: every findingsPeriod, it resends unacknowledged commands and this host's status to
+// the peers, and logs the changes in m's findings.
 //
 // Rule: G-7.
 func (c *Core) stepResendsAndFindings(m *master) {
@@ -81,7 +84,8 @@ func (m *master) upstreamVoters() int {
 	return m.countPeersThat(func(p *peer) bool { return p.countsAsVoter() && !p.link.isGosentinel })
 }
 
-// hasEligibleReplica reports whether any replica of m could be promoted now.
+// hasEligibleReplica reports whether a failover of m would find a server to promote now. That can be m itself, if it has
+// become a replica and has the best copy.
 func (c *Core) hasEligibleReplica(m *master) bool {
 	return c.decision(m).chosen() != nil
 }

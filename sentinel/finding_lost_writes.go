@@ -12,7 +12,9 @@ import (
 	"gosentinel/sentinel/internal/hello"
 )
 
-// This file reports a promotion or a restart that may have lost more than the usual replication lag.
+// This file reports a promotion or a restart that may have lost more than the usual replication lag. The report
+// is a record that is saved, shared with the peers, and shown as a finding for 24 hours or until SENTINEL ACK. A takeover
+// here is any change of the master's process, by a failover or a restart.
 //
 // Rule: D-8, D-17.
 
@@ -102,7 +104,8 @@ func (c *Core) observeWrites(m *master) {
 	tracker.ObserveMaster(m.addr, &m.info, m.infoText, c.now.Mono)
 }
 
-// successorFacts gathers the facts for comparing the new master process with its predecessor.
+// successorFacts gathers the facts for comparing the new master process with its predecessor. The size of a hello is needed
+// because hellos advance the replication offset too, and must not count as lost writes.
 func (c *Core) successorFacts(m *master) lostwrites.Successor {
 	s := lostwrites.Successor{
 		Addr: m.addr, Info: &m.info, First: replication.ProcessOf(&m.info), StartedAt: m.process.StartedAt,
@@ -146,6 +149,7 @@ func (c *Core) recordLostWrites(m *master, loss diagnose.WriteLoss) {
 	}
 }
 
+// keepLostWrites replaces the record, and schedules a save so that the finding outlasts a restart, except for a shard.
 func (c *Core) keepLostWrites(m *master, r lostwrites.Record) {
 	m.lostWrites.record = r
 	c.historyChanged(m)
