@@ -15,12 +15,14 @@ import (
 // This file decides whether a replica follows its master by name or by IP. A server blocks while it
 // resolves a name, so without DNS a replica that has a name can neither confirm writes nor be promoted.
 // A replica that has an IP depends on the Sentinels to repoint it when that IP changes.
+// A supervised server runs under gosentinel's supervisor, which registers it with the Sentinels. A route is the IP at which
+// one server reaches another: knownRoute has evidence for it, and likelyRoute guesses.
 //
 // Rule: M-7.
 // Departs: ADR 0002.
 
-// mayFollowIPs reports whether the Sentinels may give m's replicas an IP instead of a name. Other
-// groups get what they would get from Redis Sentinel.
+// mayFollowIPs reports whether the Sentinels may give m's replicas an IP instead of a name. Only supervised and
+// synchronous groups qualify. Other groups get what they would get from Redis Sentinel.
 func (m *master) mayFollowIPs() bool {
 	return !m.belongsToCluster() && (m.hasSupervisedServer() || m.wantsSync())
 }
@@ -43,6 +45,7 @@ func (c *Core) dnsFails(m *master) bool {
 	return m.anyConnectedName(func(n *names.Entry[nameUsers]) bool { return n.IsFailing(c.now.Mono) })
 }
 
+// anyConnectedName reports whether the DNS cache entry of any connected server of m matches. A server without a name has none.
 func (m *master) anyConnectedName(matches func(*names.Entry[nameUsers]) bool) bool {
 	has := func(i *instance) bool { return i.boundName != nil && i.connected() && matches(i.boundName) }
 	return has(&m.instance) || slices.ContainsFunc(m.replicas, func(r *replica) bool { return has(&r.instance) })
@@ -74,7 +77,7 @@ func (c *Core) replicaofHost(i *instance, to replication.Addr) string {
 func (c *Core) switchesWithoutDNS(m *master) bool { return m.mayFollowIPs() && c.dnsFails(m) }
 
 // switchoverHost is the host with which a switchover without FAILOVER points the master to r. listed is
-// the host under which the master lists r.
+// the host under which the master lists r. The master resolves a name in SLAVEOF too, so replicaofHost may replace it.
 func (c *Core) switchoverHost(r *replica, listed string) string {
 	if names.IsIP(listed) || !r.of.mayFollowIPs() {
 		return listed
@@ -83,7 +86,7 @@ func (c *Core) switchoverHost(r *replica, listed string) string {
 }
 
 // awaitsDNSCheck reports whether a switchover must wait for a lookup to show whether DNS works. The wait takes at most
-// names.SlowLookup.
+// names.SlowLookup. After those 200 ms, a lookup that is still in flight counts as a DNS failure.
 func (c *Core) awaitsDNSCheck(m *master) bool {
 	if !m.mayFollowIPs() || c.dnsFails(m) {
 		return false
@@ -92,7 +95,7 @@ func (c *Core) awaitsDNSCheck(m *master) bool {
 }
 
 // followsDeadIP reports whether r follows an IP that the master's name may have had, and that belongs to
-// no known server.
+// no known server. Such a replica cannot find the master again, so the Sentinels must repoint it.
 func (r *replica) followsDeadIP() bool {
 	m, in := r.of, &r.info
 	if m.boundName == nil || in.MasterPort != m.addr.Port || !names.IsIP(in.MasterHost) || !m.mayFollowIPs() {

@@ -50,7 +50,8 @@ func (c *Core) watchName(l *link) {
 }
 
 // recheckName resolves the name of a replica once per outage or failover. It is called
-// with each INFO, so the lookup runs in parallel with the one that selection waits for.
+// with each INFO, so the lookup runs in parallel with the INFO requests that selection waits for. In a switchover it also
+// resolves the master's name, to show whether DNS works.
 //
 // Rule: B-1126.
 func (c *Core) recheckName(r *replica) {
@@ -66,7 +67,7 @@ func (c *Core) recheckName(r *replica) {
 }
 
 // awaitsLookup reports whether i's name may have moved, a lookup is in flight, and none that
-// started at or after since has returned.
+// started at or after since has returned. Until one does, the connection may lead to the wrong server.
 func (i *instance) awaitsLookup(since time.Duration) bool {
 	return i.boundName.AwaitsResult(since) && !i.of.hasServiceIP(i.addr) // the IP of a Service does not move
 }
@@ -79,6 +80,7 @@ func (i *instance) nameUnchecked() bool { return i.awaitsLookup(i.link.cmd.upAt)
 
 // awaitsNames reports whether the promotion of best should wait: its name is being
 // resolved, or a replica's name has just moved and the new server has not answered INFO.
+// That server may be the better candidate. The waits are limited to 2 s (LookupPatience) and 500 ms (replyWait).
 //
 // Rule: B-1126.
 func (c *Core) awaitsNames(m *master, best *replica) bool {
@@ -134,7 +136,8 @@ func (m *master) renamedTo(r *replica) bool {
 	return m.role == replication.Replica && r.runID != "" && r.runID == m.link.formerMaster
 }
 
-// resumeAfterLookup resumes what waited for the lookup of i's name.
+// resumeAfterLookup resumes what waited for the lookup of i's name. That can be a promotion, or the demotion of a
+// replica that claims the master role, which nameUnchecked has delayed.
 func (c *Core) resumeAfterLookup(i *instance) {
 	c.touch(&i.of.node)
 	if r := i.replica; r != nil && r.connected() && r.infoAt > r.link.cmd.upAt && r.role == replication.Master {

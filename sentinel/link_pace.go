@@ -51,14 +51,16 @@ func (c *Core) sendAheadUntil(i *instance) time.Duration {
 	return now
 }
 
-// sendAhead follows a PING. It touches the instance if its INFO or hello is due soon, so that they share the packet.
+// sendAhead follows a PING. If the instance's INFO or hello is due soon, touch makes it act in this step, so that they share
+// the packet.
 func (c *Core) sendAhead(l *link) {
 	if i := l.users[0]; l.hasPubSub && min(c.infoDue(i), c.helloDue(i)) <= c.now.Mono+l.batchWindow(c) {
 		c.touch(i)
 	}
 }
 
-// alignDue aligns the due time of a periodic command on l with others, to save wakeups.
+// alignDue aligns the due time of a periodic command on l with others, to save wakeups. It rounds the time down, by
+// less than a twentieth of the period.
 func (c *Core) alignDue(l *link, due, period time.Duration) time.Duration {
 	return pacing.AlignOnLink(due, period, len(l.users), len(c.conns))
 }

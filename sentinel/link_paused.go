@@ -19,6 +19,7 @@ import (
 //
 // Rule: B-412.
 
+// blockedByPause reports whether CLIENT PAUSE WRITE can block the command: a hello, or the test of a proxy's WAIT or PUBLISH.
 func (k sendKind) blockedByPause() bool { return k == sendHello || k == sendBarrierTest }
 
 // watchesPause reports whether l is checked for CLIENT PAUSE. That includes a cluster's masters, although most of them
@@ -36,7 +37,7 @@ func (l *link) pendingPublish() *pending {
 	return &queue[0]
 }
 
-// watchPublish schedules the check. It must follow each change to the head of the pending commands.
+// watchPublish schedules checkPause if a PUBLISH is the oldest pending command. It must follow each change to that command.
 func (c *Core) watchPublish(l *link) {
 	if l.pendingPublish() != nil {
 		c.touch(l)
@@ -114,7 +115,8 @@ func (c *Core) replacePausedConnection(l *link) {
 	}
 }
 
-// hasPausedWrites reports a lasting CLIENT PAUSE on the master, whether or not any client is waiting.
+// hasPausedWrites reports a CLIENT PAUSE on the master that has lasted for 15 s, and so may have been forgotten,
+// whether or not any client is waiting.
 //
 // Rule: O-151.
 func (c *Core) hasPausedWrites(m *master) bool {

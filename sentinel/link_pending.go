@@ -103,7 +103,7 @@ func (c *Core) sendNow(cn *conn, p pending, cmds ...[]string) {
 	c.emitNow(c.addPending(cn, p, cmds))
 }
 
-// sendGated sends commands on cn once all required changes so far are on disk.
+// sendGated sends commands on cn once all required changes so far are on disk, so that a crash cannot undo what they reveal.
 func (c *Core) sendGated(cn *conn, p pending, cmds ...[]string) {
 	c.emit(c.addPending(cn, p, cmds))
 }
@@ -148,8 +148,8 @@ func makeTag(id LinkID, n uint64) Tag { return Tag(uint64(id)<<tagBits | n&tagMa
 // Link returns the connection on which the Send with this tag was sent.
 func (t Tag) Link() LinkID { return LinkID(t >> tagBits) }
 
-// handleAnswer matches a reply with its pending command and dispatches it. Cluster seeds and guides have no link, and handle
-// their own replies.
+// handleAnswer matches a reply with its pending command and dispatches it. Connections to cluster seeds and to
+// unmonitored servers have no link, so their replies have separate handlers.
 func (c *Core) handleAnswer(in *Answer) {
 	cn := c.conns[in.Tag.Link()]
 	if cn == nil {

@@ -11,7 +11,11 @@ import (
 	"gosentinel/sentinel/internal/pacing"
 )
 
+// A link holds the connections to one server or peer, and its users are the instances that share it. Only a link to a peer
+// has several, one per master. touch makes a link or instance act in this step, which also recomputes its deadline.
+
 // restartClocks resets the ping clocks to those of a new link, and discards the other evidence that its instance is down.
+// After a master switch, a peer's move or a RESET, the instance then has a full down-after to reply.
 func (c *Core) restartClocks(l *link) {
 	l.pings.Restart(c.now.Mono, c.totalStallTime)
 	l.reach.Reset(c.now.Mono)
@@ -27,7 +31,8 @@ func (c *Core) backdateSilence(l *link, d time.Duration) {
 	c.touch(l.users[0])
 }
 
-// pingPeriod returns the interval between PINGs (P in behaviour.md, section 2).
+// pingPeriod returns the interval between PINGs (P in behaviour.md, section 2). A master is pinged more often if
+// down-after or unreachable-after is short, because the time to the next PING delays the detection of its failure.
 //
 // Rule: R-24, W-2, G-54.
 func (l *link) pingPeriod(c *Core) time.Duration {
@@ -75,7 +80,7 @@ func (l *link) pingDue(c *Core) time.Duration {
 	return max(l.pings.LastReply+p, l.pings.LastSent+p/2)
 }
 
-// isFull reports whether l has so many pending commands that periodic ones must wait for a reply.
+// isFull reports whether l has 100 pending commands per user. Periodic ones then wait, which bounds the backlog.
 func (l *link) isFull() bool { return l.cmd.pending.Len() >= maxPending*len(l.users) }
 
 // ping sends a PING, unless the link is full.
@@ -168,7 +173,8 @@ func (c *Core) noteAlive(l *link, isPong bool) {
 // silence returns for how long the instance behind l has been unresponsive, or 0.
 func (l *link) silence(c *Core) time.Duration { return max(0, c.now.Mono-l.silentSince(c)) }
 
-// silentSince returns when the instance behind l became unresponsive, or farAway if it has not.
+// silentSince returns when the instance behind l became unresponsive, or farAway if it has not. SDOWN counts from then.
+// This Sentinel's own stalls and local dial errors, which say nothing about the instance, do not start an SDOWN.
 func (l *link) silentSince(c *Core) time.Duration {
 	state := liveness.Link{IsClosed: l.cmd.state == connClosed, HasLocalError: l.hasLocalDialError, IsDown: l.sdownUsers > 0}
 	return l.pings.SilentSince(state, c.totalStallTime, c.pingClocksResetAt)

@@ -12,7 +12,8 @@ import (
 //
 // Rule: G-52.
 
-// noteInterrupted records that the server has closed a connection on which it was responding.
+// noteInterrupted records that the server has closed a connection on which it was responding. In synchronous mode,
+// redialGap then reconnects to a master sooner, so that a crash right afterwards is not noticed late.
 func (l *link) noteInterrupted(now time.Duration) { l.interruptedAt = now }
 
 // refusedDownTime returns when m is SDOWN by refused-after, or farAway.

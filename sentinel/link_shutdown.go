@@ -10,7 +10,7 @@ import (
 
 // After SHUTDOWN, a master pauses writes while it waits for lagging replicas, for up to shutdown-timeout. It replies to
 // PING meanwhile, but unlike after CLIENT PAUSE it will not serve again. down-after therefore counts from the start of
-// that wait, which only INFO shows.
+// that wait, which only INFO shows. While the process runs, that causes SDOWN only if a failover would lose no writes.
 //
 // Rule: B-413.
 
@@ -73,7 +73,8 @@ func (c *Core) pollShutdown(l *link) {
 	}
 }
 
-// shutdownDownTime is when m is SDOWN because of its shutdown, or farAway.
+// shutdownDownTime is when m is SDOWN because of its shutdown, or farAway. If a candidate still lacks writes, that is only
+// after the process has exited, which refused connections show.
 func (m *master) shutdownDownTime() time.Duration {
 	at, ok := m.link.shutdown.DownTime(m.downAfter, m.link.refusals.Count > 0)
 	// A server that refuses INFO cannot report that the wait has ended.

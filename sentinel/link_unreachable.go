@@ -8,7 +8,9 @@ import (
 	"gosentinel/sentinel/internal/pacing"
 )
 
-// This file collects the evidence for unreachable-after, from which package reach decides.
+// This file collects the evidence for unreachable-after, from which package reach decides. That setting marks a master
+// SDOWN before down-after if its host acknowledges no TCP data and answers no probe, which is a new TCP connection.
+// The verdict (reach.IsLost) is that the host is lost. Any answer from the host, even a refusal, shows that it is not.
 //
 // Rule: G-54.
 
@@ -50,18 +52,19 @@ func (c *Core) reachTiming(m *master) reach.Timing {
 // isUnreachable reports whether m is down by unreachable-after.
 func (m *master) isUnreachable() bool { return m.unreachableAfter > 0 && m.link.reach.IsLost }
 
-// isUnreachableOnlyHere reports whether no quorum shares that verdict. A second without this Sentinel's own
-// path to the master must not change a decision that is in progress.
+// isUnreachableOnlyHere reports whether m is unreachable but not ODOWN. Only this Sentinel's own path may then have
+// failed, perhaps briefly, which must not make a leader end a catch-up or replace a master that it was elected to keep.
 func (m *master) isUnreachableOnlyHere() bool { return m.isUnreachable() && !m.odown }
 
 // awaitsVerdict reports whether the command connection of l holds evidence, which closing it would discard.
+// Such a connection is not closed as stale.
 func (l *link) awaitsVerdict() bool {
 	m := l.watchedMaster()
 	return m != nil && !m.sdown && l.reach.HasEvidence()
 }
 
 // shortestSilence returns the least time for which a master has been unresponsive when a Sentinel with these settings
-// marks it SDOWN.
+// marks it SDOWN. Callers subtract it from the start of SDOWN or ODOWN, to bound when the master last served.
 func (m *master) shortestSilence() time.Duration {
 	if m.unreachableAfter == 0 {
 		return m.downAfter
@@ -177,6 +180,7 @@ func (c *Core) unansweredSince(l *link) time.Duration {
 }
 
 // earliestUnreachable is when m can be found unreachable at the earliest, or farAway if nothing is unanswered.
+// A new proxy lease ends by then, so that it does not delay the failover.
 func (c *Core) earliestUnreachable(m *master) time.Duration {
 	isWatched := m.unreachableAfter > 0 && m.link.cmd.state == connUp
 	if !isWatched || m.announcedInstance() != &m.instance {
@@ -212,6 +216,7 @@ func (c *Core) hostProbeAccepted(id LinkID) {
 	c.touch(l.users[0])
 }
 
+// hostProbeFailed handles a probe that did not connect. A timeout leaves the evidence in place. Ours means a local error.
 func (c *Core) hostProbeFailed(in LinkDown) {
 	l := c.hostProbes[in.Link]
 	delete(c.hostProbes, in.Link)
@@ -222,7 +227,8 @@ func (c *Core) hostProbeFailed(in LinkDown) {
 	}
 }
 
-// timedOutWithMaster reports whether p may have been on the lost host of its master.
+// timedOutWithMaster reports whether p may have been on the lost host of its master. Such a peer is unlikely to start an
+// election, so this Sentinel does not wait for its turn.
 func (p *peer) timedOutWithMaster() bool {
 	return p.of.isUnreachable() && !p.opinion.RepliedInOutage && p.link.pings.LastReply < p.of.link.reach.Since
 }

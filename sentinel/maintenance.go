@@ -21,6 +21,7 @@ import (
 // Each master has one maintenance state, which the Sentinels send to each
 // other; the latest stamp wins. It survives restarts and expires automatically. It is
 // effective once the peers that have not acknowledged it are too few to elect a leader.
+// A delivery records whether one peer has acknowledged one state. A voter is a Sentinel that counts toward the majority.
 //
 // Rule: G-80, G-81, G-82, B-443.
 
@@ -55,7 +56,8 @@ func (p *peer) ackedMaintenance() bool {
 	return d != nil && d.Kind == forwarding.MaintenanceOn && d.AckedOn != 0 && d.AckedOn == p.link.deliveryConn()
 }
 
-// maintenanceDelivery returns the delivery of the current maintenance state to p, or nil.
+// maintenanceDelivery returns the delivery of the current maintenance state to p, or nil. That of an older state is ignored,
+// because its acknowledgement says nothing about this one.
 func (p *peer) maintenanceDelivery() *delivery {
 	d, state := p.link.deliveries.Maintenance(p.of.clusterOrMasterName()), &p.of.options.Maintenance
 	if d == nil || d.Stamp != state.Stamp || d.RunID != state.By {
@@ -132,7 +134,7 @@ func (c *Core) beginMaintenance(id ReqID, masters []*master, duration time.Durat
 	c.awaitMaintenance(id, masters)
 }
 
-// unsupportedPeers names the voters of m that are not known to run gosentinel.
+// unsupportedPeers names the voters of m that are not known to run gosentinel, for the error that refuses maintenance.
 func (c *Core) unsupportedPeers(m *master) (reasons []string) {
 	for _, p := range m.peers {
 		if p.countsAsVoter() && !p.link.isGosentinel && len(reasons) < maxListedReasons {
@@ -143,7 +145,8 @@ func (c *Core) unsupportedPeers(m *master) (reasons []string) {
 	return reasons
 }
 
-// awaitMaintenance replies once the peers have acknowledged the new state of masters.
+// awaitMaintenance replies once the peers have acknowledged the new state of masters, or after 1.5 s. The reply is an
+// error if the missing peers could elect a leader despite ON, or prevent an election despite OFF.
 //
 // Rule: B-442.
 func (c *Core) awaitMaintenance(id ReqID, masters []*master) {
@@ -184,7 +187,8 @@ func (c *Core) setMaintenance(m *master, state conf.Maintenance, duration time.D
 	}
 }
 
-// sendMaintenance sends the current state to p, if maintenance has ever been set.
+// sendMaintenance sends the current state to p, if maintenance has ever been set. It sends the remaining time instead of
+// the end, because the clocks of the hosts differ.
 //
 // Rule: G-82, B-440.
 func (c *Core) sendMaintenance(p *peer) {
@@ -198,7 +202,7 @@ func (c *Core) sendMaintenance(p *peer) {
 }
 
 // handlePeerMaintenance applies the state that a peer has sent, if it is newer than this Sentinel's. It replies OK either
-// way.
+// way, so that the peer does not keep resending a state that has been superseded.
 func (c *Core) handlePeerMaintenance(id ReqID, m *master, args cmdargs.Maintenance) {
 	if args.HasBadValue {
 		c.replyError(id, textNotNumber)
@@ -211,7 +215,7 @@ func (c *Core) handlePeerMaintenance(id ReqID, m *master, args cmdargs.Maintenan
 }
 
 // resumeMaintenance restores saved maintenance after a restart. The saved end is a wall-clock time, so the remainder is
-// capped in case the clock was set back.
+// capped at the longest allowed maintenance, 24 hours, in case the clock was set back.
 func (c *Core) resumeMaintenance(m *master) {
 	left := time.Duration(m.options.Maintenance.End-c.now.Wall) * time.Millisecond
 	if m.options.Maintenance.End > 0 && left > 0 {

@@ -13,8 +13,12 @@ import (
 
 // A supervised server restarts without a role, and only the Sentinels can give it one. This file
 // decides when they do so during maintenance. The proofs are in bestcopy/maintenance.go.
+//
+// A server without a role replicates from a placeholder address, a closed port. A stray replica claims the master role or
+// follows another server than its master. An import is replication from outside the group, which may leave the master's
+// data half replaced. The record of a synchronous group lists its members: the master and its synchronous replicas.
 
-// reportedServers returns m and then its replicas, with only what their INFO says.
+// reportedServers returns m and then its replicas, with only what their INFO says, for proofs of which has whose data.
 func (c *Core) reportedServers(m *master) []bestcopy.Server {
 	servers := []bestcopy.Server{c.copyTableRow(&m.instance, c.replicaName(m.addr))}
 	for _, r := range m.replicas {
@@ -24,7 +28,8 @@ func (c *Core) reportedServers(m *master) []bestcopy.Server {
 }
 
 // restartedUnassigned reports whether i has had no role since it started. An operator can also point a
-// running server to the placeholder address.
+// running server to the placeholder address, so there must be evidence of a restart: the process has started recently
+// (Unchecked), or has never had a replication link (LinkDown < 0).
 func (i *instance) restartedUnassigned() bool {
 	switch {
 	case !i.reportedOnThisConnection(), !membership.Unassigned(&i.info):
@@ -60,7 +65,9 @@ func (c *Core) maintenanceForbidsRepoint(m *master, r *replica) bool {
 	return !m.hasDataOf(r)
 }
 
-// hasDataOf reports whether a full sync from m would replace r's data only with the same or newer data.
+// hasDataOf reports whether a full sync from m would replace r's data only with the same or newer data. In synchronous
+// mode, m must still be the process that the record names as master. hasGroupData says that m's data does not come from
+// a restart that was accepted only because of maintenance.
 func (m *master) hasDataOf(r *replica) bool {
 	switch {
 	case m.synchronous():
@@ -95,6 +102,7 @@ const (
 	refusedPause     = 30 * time.Second
 )
 
+// isHeldByMaintenance is inMaintenance, except that it is false while a master that restarted without a role may fail over.
 func (c *Core) isHeldByMaintenance(m *master) bool { return c.now.Mono < c.maintenanceHold(m) }
 
 // rejoinObstacle returns what forbids carrying out d during maintenance, if anything. m has restarted without a role, and
@@ -144,12 +152,13 @@ func (m *master) supersededReplicas() (rows []int) {
 	return rows
 }
 
-// mayBePromotedReplica reports whether an election that ended without a new configuration can explain r's role.
+// mayBePromotedReplica reports whether an election that ended without a new configuration can explain r's role. Its
+// leader may have promoted r before it failed, so r's role is no evidence that an operator has intervened.
 func (m *master) mayBePromotedReplica(r *replica) bool {
 	return r.role == replication.Master && m.ballot.Unfinished(m.configEpoch)
 }
 
-// maintenanceForbids reports whether a leader must not carry out d. The INFO that it has read since its
+// maintenanceForbids reports whether a leader must not carry out its decision d. The INFO that it has read since its
 // election can differ from that on which it started, and an election about members can coincide with an import.
 //
 // Rule: G-101.
@@ -164,7 +173,8 @@ func (c *Core) maintenanceForbids(m *master, d *decision) bool {
 	return f.kind == attempt.Automatic || m.copies.wasImporting
 }
 
-// maintenanceRefusesVote reports whether the candidate p, which may be nil, gets no vote because of maintenance.
+// maintenanceRefusesVote reports whether the candidate p, which may be nil, gets no vote because of maintenance. Elections
+// while the master is up remain possible, because a synchronous group needs them to change its members.
 //
 // Rule: G-81, B-443.
 func (c *Core) maintenanceRefusesVote(m *master, p *peer) bool {

@@ -112,7 +112,8 @@ type derivedOptions struct {
 // Rule: B-620, E-6, E-71.
 func (m *master) voters() int { return max(m.knownVoters(), m.expectedSentinels()) }
 
-// knownVoters is voters without the Sentinels that are expected but not yet known.
+// knownVoters is voters without the Sentinels that are expected but not yet known. INFO reports this number, and so do
+// replies to proxies while expected-sentinels may be a typo.
 func (m *master) knownVoters() int {
 	n := 1
 	for _, p := range m.peers {
@@ -123,6 +124,7 @@ func (m *master) knownVoters() int {
 	return n
 }
 
+// timing returns the two timeouts from which package quorum derives how long an election and a vote last.
 func (m *master) timing(c *Core) quorum.Timing {
 	return quorum.Timing{ElectionTimeout: c.params.ElectionTimeout, FailoverTimeout: m.failoverTimeout}
 }
@@ -133,6 +135,7 @@ func (m *master) timing(c *Core) quorum.Timing {
 // Rule: B-402.
 func (m *master) announcedAddr() replication.Addr { return m.announcedInstance().addr }
 
+// announcedInstance returns the server at announcedAddr. The promotion is confirmed from stateReconfSlaves on.
 func (m *master) announcedInstance() *instance {
 	if m.failover.promoted != nil && m.failover.state >= stateReconfSlaves {
 		return &m.failover.promoted.instance
@@ -197,6 +200,8 @@ type masterNode struct {
 	m *master
 }
 
+// act runs the decisions for the group when a deadline is due or an input has touched the node. During TILT, timers are
+// unreliable, so it only updates state, and neither starts nor advances a failover.
 func (w *masterNode) act(c *Core) {
 	m := w.m
 	m.raiseVoterCount()
@@ -228,6 +233,7 @@ func (w *masterNode) act(c *Core) {
 	c.stepResendsAndFindings(m)
 }
 
+// due returns when act must run next if no input arrives. During TILT, only the end of maintenance sets a deadline.
 func (w *masterNode) due(c *Core) time.Duration {
 	m := w.m
 	if c.tilt {

@@ -198,7 +198,7 @@ func (c *Core) removeMaster(m *master) {
 }
 
 // resetMaster implements SENTINEL RESET: it discards the replicas, peers, opinions and failover of m, so that they are
-// discovered again. As in Redis Sentinel, that alone starts no write. A promotion that is already announced is
+// discovered again. As in Redis Sentinel, that alone starts no disk write. A promotion that is already announced is
 // completed, not discarded, because peers may have adopted it with its config epoch.
 //
 // Rule: B-104, K-2.4, E-18, S-7, G-62.
@@ -285,7 +285,7 @@ func (c *Core) announceMonitor(m *master) {
 	c.event(event.Monitor, &m.instance, " quorum "+itoa(m.options.Quorum))
 }
 
-// reindex updates the index by address after m has moved from old.
+// reindex updates the index by address after m has moved from old. Peers name a master by address in their queries.
 func (c *Core) reindex(m *master, old replication.Addr) {
 	c.byAddr.Remove(m, old)
 	c.byAddr.Add(m, m.addr)
@@ -325,13 +325,14 @@ func (c *Core) assignShardName(m *master, name string) {
 // renameReplica updates the name of a replica whose address has changed.
 func (c *Core) renameReplica(i *instance) { i.name = c.replicaName(i.addr) }
 
-// takeReplicas empties the list of replicas and returns it.
+// takeReplicas empties the list of replicas and returns it. A master switch rebuilds the list, and reuses their links.
 func (m *master) takeReplicas() []*replica {
 	replicas := m.replicas
 	m.replicas = nil
 	return replicas
 }
 
+// unlistPeer only removes p from the list. removePeer also stops monitoring it and saves the change.
 func (m *master) unlistPeer(p *peer) {
 	m.peers = slices.DeleteFunc(m.peers, func(x *peer) bool { return x == p })
 }

@@ -12,6 +12,7 @@ import (
 	"gosentinel/sentinel/status"
 )
 
+// reachability gathers what status shows about a server or peer that does not reply. It has no effect on failure detection.
 func (c *Core) reachability(i *instance) status.Reachability {
 	return status.Reachability{NeverReplied: i.link.pings.NeverReplied(), ConnectionError: c.connectionError(i), UnresponsiveMS: ms(c.unresponsiveFor(i.link))}
 }
@@ -93,7 +94,8 @@ func (c *Core) overview(m *master) status.Overview {
 }
 
 // withoutDerivedHostLoss returns o without the finding host-loss while a replica of the cluster is down. That
-// replica's shard reports the cause, and only the CLI, which sees all shards, can attach host-loss to it.
+// replica's shard reports the cause, and only the CLI, which sees all shards, can attach host-loss to it. host-loss warns that
+// the cluster would not survive the loss of one host, and only shards have it.
 func withoutDerivedHostLoss(m *master, o status.Overview) status.Overview {
 	code := diagnose.CodeHostLoss.String()
 	if o.Problems.Has(code) && m.shard.of.hasDownReplica() {
@@ -189,6 +191,7 @@ func (c *Core) followsCurrentMaster(r *replica) bool {
 	return m.announcedInstance() == &m.instance && (m.confirmsReplica(r) || c.followsAlias(m, r))
 }
 
+// peerDetail describes p for the API. SaysDown is its opinion of the master. Counts says that it counts toward the majority.
 func (c *Core) peerDetail(p *peer) status.PeerDetail {
 	x := status.PeerDetail{
 		Address: c.replicaName(p.addr), RunID: p.runID, Kind: p.programName(), State: p.stateName(),
@@ -201,7 +204,7 @@ func (c *Core) peerDetail(p *peer) status.PeerDetail {
 	return x
 }
 
-// programName returns the API's code for the program that p runs.
+// programName returns the API's code for the program that p runs. "original" is Redis Sentinel, or a peer not yet identified.
 func (p *peer) programName() string {
 	if p.link.isGosentinel {
 		return "gosentinel"

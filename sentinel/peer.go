@@ -13,6 +13,9 @@ import (
 	"gosentinel/sentinel/internal/ratelimit"
 )
 
+// A peer is proven if it is up and has returned its own run ID to SENTINEL MYID on the current connection, and refuted if
+// the reply was another ID. An established peer stays a voter, which counts toward the majority, even if it is refuted.
+
 // findOrAddPeer returns the peer that sent h, after adding or moving it if necessary. It returns nil if the sender is
 // unknown and cannot be added. from is the server whose channel carried h, or nil for a hello sent directly.
 //
@@ -107,7 +110,8 @@ func (c *Core) evictablePeer(m *master) *peer {
 	return oldest
 }
 
-// handlePeerMove handles a hello that announces a new address for p.
+// handlePeerMove handles a hello that announces a new address for p. Any client can forge one on a server's channel, so
+// that moves a proven peer only after 1.5 publish periods without another address. Other moves are only rate-limited.
 //
 // Rule: B-430, E-6, W-28.
 func (c *Core) handlePeerMove(m *master, p *peer, h hello.Message, at replication.Addr, from *instance) {

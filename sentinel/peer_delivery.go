@@ -10,7 +10,8 @@ import (
 )
 
 // This file sends MAINTENANCE, FORGET and ACK to every peer, and resends them until they are
-// acknowledged. Package forwarding evaluates the replies.
+// acknowledged. Package forwarding evaluates the replies. FORGET removes a replica or Sentinel that is gone. With ACK, an
+// operator confirms past switches, which then no longer count toward the failover limit, and clears the finding lost-writes.
 //
 // Rule: B-440, B-441.
 
@@ -36,6 +37,7 @@ func (p *peer) asRecipient() forwarding.Peer {
 	}
 }
 
+// deliveryConn identifies the current connection, so that a command that was in flight on an earlier one can be resent.
 func (l *link) deliveryConn() forwarding.Conn { return forwarding.Conn(l.cmd.id) }
 
 // peerReason names p and says why it has not acknowledged.
@@ -97,6 +99,7 @@ func (c *Core) forwardToPeers(w *ackWaiter, m *master, in Request, cmd forwardin
 	}
 }
 
+// sendForwardedCommand sends d if p is a connected gosentinel and d is not in flight. Otherwise retryCommands does so later.
 func (c *Core) sendForwardedCommand(p *peer, d *delivery) {
 	if d.CanSend(p.asRecipient()) {
 		c.deliver(p, d, d.Forwarded())
@@ -166,7 +169,7 @@ func (c *Core) retryDeliveries(m *master) {
 	}
 }
 
-// deliveries returns everything tracked for p's master at p.
+// deliveries returns the FORGET, ACK and MAINTENANCE deliveries to p. Only a cluster's first shard lists its MAINTENANCE.
 func (p *peer) deliveries() []*delivery {
 	all := p.link.deliveries.Commands(p.of.name)
 	if d := p.maintenanceDelivery(); d != nil && p.of.ownsMaintenanceState() {
@@ -175,7 +178,8 @@ func (p *peer) deliveries() []*delivery {
 	return all
 }
 
-// deliveryMatters reports whether a missing acknowledgement of d still matters.
+// deliveryMatters reports whether a missing acknowledgement of d still matters. If not, it is no longer reported.
+// OFF expires no earlier than the maintenance that it ends, because a peer that misses it stays in maintenance until then.
 func (c *Core) deliveryMatters(m *master, d *delivery) bool {
 	switch d.Kind {
 	case forwarding.MaintenanceOn:

@@ -10,7 +10,7 @@ import (
 )
 
 // ackWaiter holds the reply to an operator's command until every connected peer has replied to the forwarded command,
-// or forwarding.AckTimeout has passed. It implements node, so the core runs it at its deadline.
+// or forwarding.AckTimeout (1.5 s) has passed. It implements node, so the core runs it at its deadline.
 //
 // Rule: B-442.
 type ackWaiter struct {
@@ -65,7 +65,8 @@ func (w *ackWaiter) act(c *Core) {
 	c.emit(reply)
 }
 
-// logAndBuildReply logs the peers that have not acknowledged, and returns the reply.
+// logAndBuildReply logs the peers that have not acknowledged, and returns the reply. A command is defeated if so
+// many peers lack it that they can elect a leader despite MAINTENANCE ON, or prevent an election despite OFF.
 //
 // Rule: B-442.
 func (w *ackWaiter) logAndBuildReply(c *Core) resp.Value {

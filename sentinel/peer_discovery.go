@@ -11,6 +11,7 @@ import (
 // A Sentinel that starts without known peers, or has lost them through RESET, must not win an election with a majority
 // of the few that it has found so far: another subset could do the same. It therefore waits until discovery is closed,
 // which means that every known peer has sent its peer list and no list has an unknown running Sentinel.
+// There must also be a peer, and the known Sentinels must be enough to elect a leader even if the unknown ones count.
 
 // discoveryPeriods limits the wait, in publish periods. Every reachable Sentinel has sent a hello by then.
 const discoveryPeriods = 3
@@ -23,7 +24,8 @@ func (p *peer) hasDiscoveryList() bool {
 	return isTrusted && p.listedSentinels.WasReceivedOn(census.Conn(p.link.cmd.id))
 }
 
-// discovering reports whether the time limit of discovery is still running, even if discovery has closed.
+// discovering reports whether the time limit of discovery is still running, even if discovery has closed. Until it ends,
+// discovery can reopen, and an election counts the Sentinels that only peers know.
 func (c *Core) discovering(m *master) bool { return c.now.Mono < c.discoveryLimit(m) }
 
 // discoveryLimit returns when the wait for discovery ends at the latest, or never if there is no wait.
@@ -31,7 +33,7 @@ func (c *Core) discoveryLimit(m *master) time.Duration {
 	return m.discovery.Limit(discoveryPeriods * c.params.PublishPeriod)
 }
 
-// discoveryEnd returns when discovery stops delaying this Sentinel's elections.
+// discoveryEnd returns when discovery stops delaying this Sentinel's elections: shortly after it closed, or at its time limit.
 //
 // Rule: E-18.
 func (c *Core) discoveryEnd(m *master) time.Duration {
@@ -84,5 +86,6 @@ func (c *Core) takeCensus(m *master) (total int, whyOpen refusal.Reason) {
 	return census.Take(peers, m.options.Quorum)
 }
 
-// markAsVoter makes p count toward the majority even if its identity is refuted later.
+// markAsVoter makes p count toward the majority even if its identity is refuted later. It is used for saved peers, so
+// that a forged hello that moves one to a wrong address cannot lower the majority.
 func (p *peer) markAsVoter() { p.isEstablished = true }

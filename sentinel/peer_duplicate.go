@@ -56,7 +56,7 @@ func (c *Core) isOwnAddress(l *link) bool {
 	return c.announces(l.users[0].addr)
 }
 
-// identifiedNow reports whether MYID was answered on the current connection.
+// identifiedNow reports whether MYID was answered on the current connection. An older reply may be from another process.
 func (l *link) identifiedNow() bool { return l.cmd.state == connUp && l.identity.IsCurrent }
 
 // announces reports whether a is the address that announce-ip gives this Sentinel.
