@@ -40,7 +40,8 @@ func (c *Core) noteProxyService(in ProxyService) {
 	c.shareChangedStatus()
 }
 
-// isProxyFailureOf reports whether p is failing in a way that should be a finding of m.
+// isProxyFailureOf reports whether p is failing in a way that should be a finding of m. A finding is a problem that is
+// reported to operators. The family of m is all shards of its cluster, or m alone, and only one of them reports the failure.
 func (c *Core) isProxyFailureOf(m *master, p hoststatus.Proxy) bool {
 	if !p.IsFailing() {
 		return false
@@ -58,13 +59,14 @@ func (c *Core) isProxyFailureOf(m *master, p hoststatus.Proxy) bool {
 	return m.ownsMaintenanceState()
 }
 
-// hasJustSwitched reports whether a proxy's evidence may be about m's former master. A brief SDOWN
-// does not count, because a paused master can cause one repeatedly.
+// hasJustSwitched reports whether a proxy's evidence may be about m's former master, because a proxy's errors count
+// for 15 s. A brief SDOWN does not count, because a paused master can cause one repeatedly.
 func (c *Core) hasJustSwitched(m *master) bool {
 	return m.switched.at != never && c.now.Mono < m.switched.at+service.ErrorsExpireAfter
 }
 
-// cannotServe reports whether this Sentinel already knows a reason why a proxy cannot serve m's clients.
+// cannotServe reports whether this Sentinel already knows a reason why a proxy cannot serve m's clients. The proxy's
+// failure is then only a symptom, unless it is local. Without a majority of the Sentinels, a proxy gets too few leases.
 func (c *Core) cannotServe(m *master) bool {
 	lacksMajority := m.usesLeases() && c.usableSentinels(m) < quorum.Majority(m.voters())
 	isRefusing := m.shard != nil && m.shard.of.Members.At(m.announcedInstance().addr).RefusingSince != never
@@ -87,6 +89,7 @@ func (c *Core) proxyDetails(m *master) (all []status.ProxyDetail) {
 
 // allProxiesFail reports whether no known proxy serves m's clients. It requires failing proxies at a majority of the
 // Sentinels: with fewer, the other peers may not have reported yet, or most clients use other endpoints.
+// A failure that a known outage explains is not counted, because that outage is reported instead.
 func (c *Core) allProxiesFail(m *master) bool {
 	failing, isAnyServing := 0, false
 	c.eachHost(m, func(_ *instance, _ string, status hoststatus.Status) {

@@ -9,7 +9,8 @@ import (
 	"gosentinel/sentinel/event"
 )
 
-// This file disconnects the clients that health.StaleClients and health.StrandedWriters expect on a former master.
+// This file disconnects the clients that return to a former master after its demotion, and would get -READONLY there.
+// A Sentinel that has not switched yet sends back stale clients, and a load balancer or DNS sends back stranded writers.
 //
 // Every Sentinel is prepared to do this, and no coordination is needed: the first CLIENT KILL also
 // closes the connections of the other Sentinels, which take that as proof that the work is done.
@@ -52,7 +53,8 @@ func (c *Core) notePeerSwitch(p *peer, next configuration) {
 	}
 }
 
-// clientsDisconnected records that the server of i lost all its clients at the given time.
+// clientsDisconnected records that the server of i lost all its clients at the given time. That cancels a pending
+// CLIENT KILL, unless a client that was given the old address may have connected afterwards.
 func (i *instance) clientsDisconnected(at time.Duration) {
 	if i.replica != nil {
 		i.replica.stale.Disconnected(at)
@@ -90,7 +92,8 @@ func (c *Core) considerStaleClients(m *master, r *replica) {
 }
 
 // considerStrandedWriters runs after each INFO reply of r. Load balancers and DNS keep sending clients
-// to a demoted master for longer than any Sentinel does.
+// to a demoted master for longer than any Sentinel does. They are disconnected up to four more times, if the
+// server's error count has risen or it is writable.
 //
 // Rule: B-735.
 func (c *Core) considerStrandedWriters(m *master, r *replica) {
@@ -122,7 +125,8 @@ func (c *Core) disconnectClients(r *replica, reason string) {
 	r.clientsKilledAt = c.now.Mono
 }
 
-// mayDisconnectClients reports whether r is a replica of m, and its clients would now find m.
+// mayDisconnectClients reports whether r is a replica of m, and its clients would now find m. Otherwise they could
+// return to r. HasSettled waits at least a ping period, so that clients that were just given r's address have connected.
 func (c *Core) mayDisconnectClients(m *master, r *replica) bool {
 	if !r.stale.HasSettled(c.now.Mono, r.link.cmd.upAt, c.params.PingPeriod) {
 		return false

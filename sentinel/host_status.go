@@ -60,7 +60,8 @@ func (c *Core) shareHostStatus(p *peer) {
 	}
 }
 
-// acceptsShared reports whether this Sentinel's own observations can be sent to p now.
+// acceptsShared reports whether this Sentinel's own observations can be sent to p now. Redis Sentinel does not
+// know these commands. A displaced peer's address may belong to another process, and a full link already has a backlog.
 func (p *peer) acceptsShared() bool {
 	return p.connected() && p.link.isGosentinel && !p.isDisplaced() && !p.link.isFull()
 }
@@ -74,7 +75,8 @@ func (c *Core) shareChangedStatus() {
 	}
 }
 
-// unsavedPeers counts the peers that are up, but cannot vote if they need to save first.
+// unsavedPeers counts the peers that are up, but cannot vote if they need to save first. With strict-durability
+// a vote must be saved before it is sent, so readiness does not count on these peers.
 func (c *Core) unsavedPeers(m *master) (count int) {
 	c.eachHost(m, func(i *instance, _ string, status hoststatus.Status) {
 		if i.kind == kindPeer && status.CannotSave() {
@@ -85,7 +87,8 @@ func (c *Core) unsavedPeers(m *master) (count int) {
 }
 
 // receiveHostStatus handles SENTINEL ACK <master> HOST <run ID> <JSON>. A report from an unknown Sentinel is
-// acknowledged but ignored.
+// acknowledged but ignored. A first report with server IPs is answered with this Sentinel's status, because a new peer has
+// ignored any that arrived before it knew this Sentinel.
 func (c *Core) receiveHostStatus(id ReqID, m *master, runID string, text []byte) {
 	status, isValid := hoststatus.Parse(text)
 	if !isValid {
@@ -108,7 +111,8 @@ func (c *Core) eachHost(m *master, visit func(i *instance, host string, status h
 	}
 }
 
-// impairedHosts counts the hosts that could not vote, make new connections or serve clients after another has failed.
+// impairedHosts counts the hosts that are up but cannot save, or have an expired certificate or a failing proxy. They are
+// subtracted from the spare hosts, because they might not vote, connect or serve clients after another host has failed.
 func (c *Core) impairedHosts(m *master) (count int) {
 	c.eachHost(m, func(_ *instance, _ string, status hoststatus.Status) {
 		if status.IsImpaired(c.now.Wall) {

@@ -120,7 +120,7 @@ func (c *Core) masterInfoPeriod(m *master) time.Duration {
 	switch {
 	case m.failover.awaitsSwitchover():
 		return min(regular, switchoverInfoPeriod)
-	// Its data can be compared with that of the replicas only after it has loaded.
+	// It has restarted (Unchecked), and its data can be compared with that of the replicas only after it has loaded.
 	case m.info.Loading && m.process.Unchecked && !m.isMonitorOnly():
 		return min(regular, loadingPoll)
 	// Writers wait while a master is in a switchover, so its end must be seen soon (G-31, G-35).
@@ -129,7 +129,7 @@ func (c *Core) masterInfoPeriod(m *master) time.Duration {
 	// A lag, a loss of data and a restart are all evaluated against the master's current offset.
 	case m.lagging || m.copies.lossAt != 0 || m.copies.history.Pending > 0:
 		return min(regular, fastInfoPeriod)
-	// Only its offset shows whether it has accepted writes since its replicas lost their links (D-8).
+	// It replies MISCONF, and only its offset shows whether it accepted writes after its replicas lost their links (D-8).
 	case m.link.failure.RejectsWrites() && m.link.failure.Offset == 0:
 		return min(regular, fastInfoPeriod)
 	}
@@ -248,7 +248,8 @@ func (c *Core) requestInfoNow(i *instance) {
 	c.touch(i)
 }
 
-// requestReplicasInfoNow calls requestInfoNow for each replica of m.
+// requestReplicasInfoNow calls requestInfoNow for each replica of m. After a restart of the master, their offsets show
+// whether it has lost data. When it becomes a replica, their roles show which one has replaced it.
 func (c *Core) requestReplicasInfoNow(m *master) {
 	for _, r := range m.replicas {
 		c.requestInfoNow(&r.instance)
@@ -260,7 +261,8 @@ func (i *instance) readInfo(text string) {
 	if i.info.Update(text) {
 		i.upstreamChanged = true
 	}
-	// Its supervisor is about to start the rewrite, if it has not yet.
+	// Preparing means that its supervisor is about to rewrite the append-only file, if it has not begun yet. The server
+	// would lose writes in a crash until then, so that counts as a rewrite in progress.
 	i.info.RewritingAOF = i.info.RewritingAOF || membership.Preparing(&i.info)
 	// A later reply that equals the truncated text is a different reply, and must be parsed.
 	i.infoText, i.mustReparseInfo = replication.TruncateInfo(text, maxInfoText)
@@ -369,6 +371,7 @@ func (c *Core) recordRoleChange(i *instance, role replication.Role) {
 const maxReplicas = 4096
 
 // addListedReplica starts to monitor a replica that the master lists in INFO, unless it is already known.
+// HiddenHost is announced by a backup or an import that copies the master's data, and is no member of the group.
 //
 // Rule: B-102, B-511.
 func (c *Core) addListedReplica(m *master, listed replication.Reported) {

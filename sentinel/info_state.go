@@ -54,13 +54,15 @@ func (s *infoState) infoLost() {
 	s.infoQueriedAt = never
 }
 
-// expireInfo makes the last INFO count as never received.
+// expireInfo makes the last INFO count as never received. Its host name has moved, so that INFO describes another server.
 func (s *infoState) expireInfo() { s.infoAt = never }
 
-// ageInfo makes the last INFO older by d.
+// ageInfo makes the last INFO older by d. It adds the time for which the host was suspended, which the monotonic clock
+// has missed, so that an INFO from before the suspension does not count as recent.
 func (s *infoState) ageInfo(d time.Duration) { s.infoAt = backdated(s.infoAt, d) }
 
-// assumeHandoverEnded overrides the reported state of a FAILOVER command until the next INFO.
+// assumeHandoverEnded overrides the reported state of a FAILOVER command until the next INFO. After a completed
+// switchover, an outdated state would add a needless FAILOVER ABORT to the old master's demotion.
 func (s *infoState) assumeHandoverEnded() {
 	s.info.Failover, s.mustReparseInfo = replication.NoFailover, true
 }

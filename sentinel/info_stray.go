@@ -45,11 +45,11 @@ func (r *replica) isReplicationLinkDown() bool {
 	return r.info.LinkDown != 0 || r.info.Role == replication.Replica && !r.info.LinkUp
 }
 
-// followsAddr reports whether r last reported a as its master.
+// followsAddr reports whether r last reported a as its master, under any of the addresses that reportsToFollow accepts.
 func (r *replica) followsAddr(a replication.Addr) bool { return r.reportsToFollow(a) }
 
 // reportsToFollow reports whether the master in i's last INFO is a: by IP, by host name, or by an IP at which a peer
-// reaches that server.
+// reaches that server. A name can have a different IP on each host, and a replica that was given one of them is not stray.
 func (i *instance) reportsToFollow(a replication.Addr) bool {
 	in := &i.info
 	if in.MasterPort != a.Port {
@@ -218,7 +218,8 @@ func (c *Core) missesPeerHellos(m *master) bool {
 func (c *Core) demotionWait() time.Duration { return 4 * c.params.PublishPeriod }
 
 // mayDemote reports whether i, which unexpectedly reports the master role, may be demoted or detached.
-// Otherwise it may be the master that the peers have just promoted.
+// Otherwise it may be the master that the peers have just promoted. The wait of four publish periods for their hellos
+// is skipped only if a majority announces this Sentinel's configuration.
 //
 // Rule: B-525.
 func (c *Core) mayDemote(i *instance) bool {

@@ -12,6 +12,8 @@ import (
 
 // This file keeps a new host of a supervised group from looking like a failover. Its Sentinel starts
 // with an address that may be long outdated, and a synchronous group admits its server by an election.
+// A supervisor is the gosentinel process that runs a Redis server and registers it with the Sentinels. A seed is a
+// master address that only the configuration file names.
 //
 // Rule: M-56, M-57.
 // Departs: ADR 0002.
@@ -38,7 +40,7 @@ func (c *Core) expectsSupervisors(m *master) bool {
 // publishes the usual events, because clients and proxies may have been given the old address.
 func (c *Core) learnMaster(m *master, p *peer, addr replication.Addr, h hello.Message) {
 	c.setConfigEpoch(m, h.ConfigEpoch)
-	m.addrIsSeed = true // until the switch, so that its events are neither reported nor notified
+	m.addrIsSeed = true // setConfigEpoch has cleared it; it keeps the switch's events out of reports and scripts
 	c.event(event.ConfigUpdateFrom, &p.instance, "")
 	c.publishPeerSwitch(m, endpointText{h.MasterIP, h.MasterPort})
 	c.switchMaster(m, addr, p.runID)
@@ -48,7 +50,8 @@ func (c *Core) learnMaster(m *master, p *peer, addr replication.Addr, h hello.Me
 	c.dropHeldNotifications(m)
 }
 
-// isJoining reports whether this Sentinel has yet to learn the master of a supervised group.
+// isJoining reports whether this Sentinel has yet to learn the master of a supervised group. The first switch then only
+// corrects the seed, and must not be reported as a failover.
 func (c *Core) isJoining(m *master) bool { return m.addrIsSeed && c.expectsSupervisors(m) }
 
 // notify passes a warning about m to the script queue, which may skip or delay it if a new host can explain it.
@@ -72,8 +75,10 @@ func (c *Core) dropHeldNotifications(m *master) {
 	c.touch(&c.scripts)
 }
 
-// loadSeed records whether only the configuration file names the master's address.
+// loadSeed records whether only the configuration file names the master's address. A config epoch or a known peer in the
+// file shows that this Sentinel has been part of the group before, so it is not joining.
 func (m *master) loadSeed(f *conf.Master) { m.addrIsSeed = f.ConfigEpoch == 0 && len(f.Sentinels) == 0 }
 
-// confirmAddr records that the master's address is known from more than the configuration file.
+// confirmAddr records that the master's address is known from more than the configuration file. This Sentinel has voted,
+// has a config epoch or has seen the master role there, so a later switch is a real failover.
 func (m *master) confirmAddr() { m.addrIsSeed = false }

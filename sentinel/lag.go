@@ -68,7 +68,8 @@ func (c *Core) lagOf(r *replica) (bytes int64, known bool) {
 	return c.lagBytes(r), true
 }
 
-// lagBytes is r's replication lag, provided that it holds the master's data set.
+// lagBytes is r's replication lag, provided that it holds the master's data set. Without a fresh measurement, it is the
+// upper bound: everything that was written since r's last known offset.
 func (c *Core) lagBytes(r *replica) int64 {
 	isOverdue := r.infoPoll.isAwaited && c.now.Mono-r.infoQueriedAt > lagReplyTime
 	// A frozen replica cannot be measured, and must not keep its last good figure.
@@ -78,4 +79,5 @@ func (c *Core) lagBytes(r *replica) int64 {
 	return r.lag.Bytes()
 }
 
+// reset discards the measurement at a master switch, because the known offset belongs to the former master's stream.
 func (s *lagState) reset() { *s = lagState{} }

@@ -17,7 +17,8 @@ import (
 
 // A proxy forwards writes only while it holds leases from enough Sentinels. Each lease guarantees that its Sentinel
 // will not vote for a new master until the lease ends. No replica can therefore be elected while a proxy may still
-// write to the old master.
+// write to the old master. A holder is the proxy that has a lease. Voters are the Sentinels that count toward the
+// majority. One master can be monitored under several names, and leases and votes under each name apply to all.
 //
 // Rule: P-20 to P-27.
 
@@ -181,7 +182,8 @@ func (c *Core) whyNoLease(m *master, l *leases) refusal.Reason {
 
 // usesLeases reports whether proxies may be writing to m under leases. A Sentinel that
 // is partitioned from its peers is probably partitioned from the proxies too, so only
-// time spent in contact with enough peers shows that the proxies are gone.
+// time spent in contact with enough peers shows that the proxies are gone. That time starts at proxiedUntil, 10 minutes
+// after the last request. A synchronous group always counts as using leases.
 //
 // Rule: P-29.
 func (m *master) usesLeases() bool {
@@ -295,7 +297,7 @@ func (l *leases) act(c *Core) {
 	}
 }
 
-// end is when votes may be cast again.
+// end is when votes may be cast again. bootLeases is when the leases that were granted before a restart have surely ended.
 func (l *leases) end(c *Core) time.Duration {
 	if m := c.byName[l.name]; m != nil {
 		return max(l.ledger.End(), c.leasedUntil(m))
@@ -323,6 +325,7 @@ func (l *leases) expire(c *Core, m *master) {
 	}
 }
 
+// due returns when act must run: when the leases end, or else when the unused record can be deleted.
 func (l *leases) due(c *Core) time.Duration {
 	if l.ledger.Holders() > 0 || len(l.votes) > 0 {
 		return l.end(c)
@@ -330,5 +333,6 @@ func (l *leases) due(c *Core) time.Duration {
 	return l.requestedAt + leaseDemandWindow
 }
 
-// bindLeases gives a renamed master the leases that were granted under its new name.
+// bindLeases gives a renamed master the leases that were granted under its new name. Their proxies may still be writing, so
+// votes must continue to wait for them.
 func (c *Core) bindLeases(m *master) { m.leases = c.leases[m.name] }

@@ -259,23 +259,26 @@ func (t *linkTable) nextLinkID() LinkID {
 	return t.lastLink
 }
 
-// attachNewLink gives a server a link of its own. Only servers outside a cluster have a Pub/Sub connection.
+// attachNewLink gives a server a link of its own. A cluster node starts without a Pub/Sub connection, because a PUBLISH
+// reaches every node. setPubSub later adds one on two nodes of the cluster.
 func (c *Core) attachNewLink(i *instance) { i.link = c.newLink(i, i.of.shard == nil) }
 
-// changeAddr moves an instance to another address and binds it to that host name.
+// changeAddr moves an instance to another address and binds it to that host name. Lookups of that name then update its IP.
 func (c *Core) changeAddr(i *instance, addr replication.Addr) {
 	i.addr = addr
 	c.bindName(i)
 }
 
-// noteMasterOffset records the replication offset in the master's first INFO after MISCONF.
+// noteMasterOffset records the replication offset in the master's first INFO after MISCONF. The master rejects writes from
+// then on, but hellos and pings still raise its offset. A failover therefore compares the replicas with this one instead.
 func (l *link) noteMasterOffset(offset int64) {
 	if l.failure.RejectsWrites() && l.failure.Offset == 0 {
 		l.failure.Offset = offset
 	}
 }
 
-// countSDown counts a user of the link that has entered or left SDOWN.
+// countSDown counts a user of the link that has entered or left SDOWN. A peer's link is shared by all masters, and the count
+// saves a scan of its users at every PING reply.
 func (l *link) countSDown(down bool) {
 	if down {
 		l.sdownUsers++

@@ -14,7 +14,8 @@ import (
 //
 // Rule: B-1128, B-1129.
 
-// updateAlias updates the alias of i after a lookup, and remembers where i is connected.
+// updateAlias updates the alias of i after a lookup, and remembers where i is connected. The alias is the second IP of a
+// name with one IPv4 and one IPv6 address. Hellos and INFO may use either, so both must identify i.
 func (c *Core) updateAlias(i *instance) {
 	i.noteReached()
 	old := i.addr
@@ -32,7 +33,8 @@ func (c *Core) updateAlias(i *instance) {
 	}
 }
 
-// noteReached makes the IP at which i is connected the first choice for its name and port.
+// noteReached makes the IP at which i is connected the first choice for its name and port. A reconnect then starts with
+// the IP that has worked. The choice is per port, because servers on one host may listen on different IPs.
 func (i *instance) noteReached() {
 	if i.boundName != nil && i.connected() {
 		i.boundName.NoteReached(i.addr)
@@ -62,7 +64,9 @@ func (c *Core) alternatives(l *link) []string {
 }
 
 // isAnotherServer reports whether ip, with the port of i, is the address of a different instance
-// of the group. That happens if a name is shared, as by the pods of a Kubernetes Service.
+// of the group. That happens if a name is shared, as by the pods of a Kubernetes Service. Without run IDs to
+// compare, another kind of instance counts as different. The exception, if i is the master, is a replica entry that has
+// only ever reported the master role: it may be i under its other IP.
 func (i *instance) isAnotherServer(ip string) bool {
 	runID := i.runID
 	if runID == "" && i.replica != nil {
@@ -86,7 +90,8 @@ func (i *instance) isAnotherServer(ip string) bool {
 }
 
 // prepareDial returns the address and the timeout with which cn is dialled. The Pub/Sub connection
-// always uses the instance's own IP.
+// always uses the instance's own IP. The timeout is shortened in the first round over several IPs, so that an unresponsive
+// one does not cause SDOWN.
 func (c *Core) prepareDial(cn *conn, timeout time.Duration) (replication.Addr, time.Duration) {
 	l := cn.link
 	addr, s := l.users[0].addr, &l.search
@@ -102,7 +107,8 @@ func (c *Core) prepareDial(cn *conn, timeout time.Duration) (replication.Addr, t
 	return addr, timeout
 }
 
-// tryNextAddress continues the search after a failed attempt. Only a new round waits (B-111).
+// tryNextAddress continues the search after a failed attempt. The next IP is dialled immediately, and only a new round over
+// all IPs waits for the usual interval (B-111). localError says that a local fault, such as a lack of descriptors, caused it.
 func (c *Core) tryNextAddress(l *link, localError bool) {
 	if l.search.Failed(len(c.alternatives(l)), localError) {
 		c.allowDialNow(&l.cmd)

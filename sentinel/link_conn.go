@@ -91,7 +91,7 @@ func (c *Core) sendGreeting(l *link, cn *conn) {
 	c.ping(l)
 }
 
-// clientName is the name that this Sentinel gives a connection.
+// clientName is the name that this Sentinel gives a connection. It has Redis Sentinel's format, and appears in CLIENT LIST.
 func (c *Core) clientName(suffix string) string { return "sentinel-" + c.myID[:8] + suffix }
 
 // commandName returns the name of a command on the instance behind l. rename-command applies to servers, not to peers.
@@ -217,6 +217,7 @@ func (c *Core) helloFromLink(in Hello) {
 		return
 	}
 	isReply := in.Failed || in.Payload == nil
+	// The check for CLIENT PAUSE sends a probe on this connection, and an error reply to that must not close it.
 	if isReply && cn.id == LinkID(cn.link.pause.ProbedOn()) {
 		c.pauseProbeReply(cn.link)
 		return
@@ -235,7 +236,8 @@ func (c *Core) helloFromLink(in Hello) {
 	}
 }
 
-// emitDialFailure emits the event for a connection attempt that failed immediately.
+// emitDialFailure emits the event for a connection attempt that failed immediately. Redis Sentinel has this debug event
+// only for such attempts, and its name and payload are kept for compatibility.
 //
 // Rule: behaviour.md 9.2, -cmd-link-reconnection.
 func (c *Core) emitDialFailure(l *link, cn *conn, reason string) {
@@ -252,7 +254,8 @@ func (c *Core) closeLink(l *link) {
 	c.closeConn(&l.pub)
 }
 
-// reconnectLink closes both connections and has them redialled in this step.
+// reconnectLink closes both connections and has them redialled in this step. It is for a caller that must abandon the present
+// connections, as after a timeout or a change of IP, and cannot wait for the usual interval between dials.
 func (c *Core) reconnectLink(l *link) {
 	c.closeLink(l)
 	c.allowDialNow(&l.cmd)

@@ -11,7 +11,8 @@ import (
 	"gosentinel/sentinel/internal/problems"
 )
 
-// reportProblem logs a problem of the instance behind l, unless the same topic and key were logged recently.
+// reportProblem logs a problem of the instance behind l, unless the same topic and key were logged recently. Commands and
+// dials are repeated, so a lasting fault would otherwise flood the log. The key separates the problems of one topic.
 //
 // Rule: W-32.
 func (c *Core) reportProblem(l *link, topic problems.Topic, key, format string, args ...any) {
@@ -20,7 +21,8 @@ func (c *Core) reportProblem(l *link, topic problems.Topic, key, format string, 
 	}
 }
 
-// resolveProblem ends a problem, and logs that only if the problem itself was logged.
+// resolveProblem ends a problem, and logs that only if the problem itself was logged. Otherwise an intermittent fault would
+// bypass the rate limit, and log recoveries from problems that the log never showed.
 func (c *Core) resolveProblem(l *link, topic problems.Topic, key, text string) {
 	if len(l.openProblems) == 0 {
 		return
@@ -152,7 +154,8 @@ func (c *Core) recordConnectionEnd(cn *conn, end connerr.End) {
 }
 
 // recordReply records an error reply that keeps the instance from counting as up. A rejected AUTH
-// does so only if PING fails too, because a server may need no password.
+// does so only if PING fails too, because a server may need no password. The AUTH error is kept until then, to explain the
+// NOAUTH that follows. The record appears in status reports.
 func (c *Core) recordReply(cn *conn, kind sendKind, v *resp.Value) {
 	if kind == sendAuth {
 		cn.authError = ""

@@ -63,7 +63,7 @@ func (c *Core) resolveIfOld(host string, n *names.Entry[nameUsers]) {
 	}
 }
 
-// resolve starts a lookup unless one is in flight.
+// resolve starts a lookup unless one is in flight. The core does no I/O, so the result arrives later, in handleResolved.
 func (c *Core) resolve(host string, n *names.Entry[nameUsers]) {
 	if n.StartLookup(c.now.Mono) {
 		c.emitNow(Resolve{Host: host})
@@ -86,7 +86,8 @@ func (c *Core) refreshName(l *link) {
 	c.renewLookup(host)
 }
 
-// renewLookup refreshes a cached name that is being dialled, because it may have moved.
+// renewLookup refreshes a cached name that is being dialled, because it may have moved. Links, cluster seeds and the probes
+// of registering servers all use it. The current attempt keeps the cached IP.
 //
 // Rule: R-10.
 func (c *Core) renewLookup(host string) {
@@ -126,7 +127,8 @@ func (c *Core) handleResolved(in Resolved) {
 	}
 }
 
-// allConnected reports whether n is in use and all its instances are connected.
+// allConnected reports whether n is in use and all its instances are connected. A failed lookup of such a name interrupts
+// no monitoring, so it is logged only once. InSettings means that a candidate or zone-of line uses the name.
 func allConnected(n *names.Entry[nameUsers]) bool {
 	isInUse := len(n.Users.instances) > 0 || n.InSettings
 	return isInUse && !slices.ContainsFunc(n.Users.instances, func(i *instance) bool { return !i.connected() })
@@ -165,7 +167,8 @@ func (c *Core) unbindName(i *instance) {
 	}
 }
 
-// applyIPs records what n resolves to and moves its instances there.
+// applyIPs records what n resolves to and moves its instances there. Replicas are merged only after all have moved, which
+// can show that two entries are one server. The peers are sent a server's new IP, which they may give to replicas (M-7).
 func (c *Core) applyIPs(n *names.Entry[nameUsers], ips []string) {
 	hasMoved := n.SetIPs(ips)
 	instances := slices.Clone(n.Users.instances) // merging may remove some
@@ -191,7 +194,8 @@ func (c *Core) reconnectAtIP(l *link, ip string) {
 	c.reconnectLink(l) // attempts at the old IP say nothing about the new one
 }
 
-// setIP changes the IP of the instances behind l, and leaves the connections open.
+// setIP changes the IP of the instances behind l, and leaves the connections open. For a master it remembers the run ID
+// at the old IP: if the name has moved to a replica, that process has every write and must stay the master (B-1127).
 func (c *Core) setIP(l *link, ip string) {
 	for _, i := range l.users {
 		old := i.addr

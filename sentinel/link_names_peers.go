@@ -12,10 +12,11 @@ import (
 // A name can have a different IP on each host. Debian resolves a host's own name to 127.0.1.1, and a cloud
 // can return a private IP inside its network and a public one outside. The Sentinels therefore share the
 // IPs at which they reach the servers, to choose an IP for a replica and to recognize one in its INFO.
+// A replica is given an IP in SLAVEOF, its route to the master, because Redis blocks while it resolves a name.
 //
 // Rule: M-7.
 
-// serverIPs returns the IPs that this Sentinel shares, by lower-case host name.
+// serverIPs returns the IPs that this Sentinel shares, by lower-case host name. A loopback IP is useless on other hosts.
 func (c *Core) serverIPs(m *master) map[string]string {
 	if m.belongsToCluster() || !c.resolveHostnames {
 		return nil
@@ -77,7 +78,7 @@ func (m *master) peerReachesAt(a replication.Addr, ip string) bool {
 	return ip != "" && slices.ContainsFunc(m.peers, func(p *peer) bool { return p.ipOf(a) == ip })
 }
 
-// peerOnHost returns the peer that announces this host name, or nil.
+// peerOnHost returns the peer that announces this host name, or nil. It resolves names as the servers on that host do.
 func (m *master) peerOnHost(host string) *peer {
 	for _, p := range m.peers {
 		if equalFold(p.addr.Host, host) {
@@ -91,7 +92,7 @@ func (m *master) peerOnHost(host string) *peer {
 func (c *Core) isLocal(i *instance) bool { return equalFold(c.announcedHost(), i.addr.Host) }
 
 // knownRoute returns the IP at which the server i reaches a named server, or "" without evidence. The
-// Sentinel on the same host resolves the name as i would.
+// Sentinel on the same host resolves the name as i would, and the IP of a Kubernetes Service is the same everywhere.
 func (c *Core) knownRoute(i *instance, to replication.Addr) string {
 	if i.of.hasServiceIP(to) || c.isLocal(i) && i.mayReach(to.IP) {
 		return to.IP
@@ -108,7 +109,8 @@ func (i *instance) mayReach(ip string) bool {
 	return ip != "" && (!isLoopback(ip) || isLoopback(i.addr.IP))
 }
 
-// likelyRoute returns the best guess where knownRoute has no evidence, or "".
+// likelyRoute returns the best guess where knownRoute has no evidence, or "". SLAVEOF carries a guess only while DNS fails,
+// because the name is safer otherwise.
 func (i *instance) likelyRoute(to replication.Addr) string {
 	m := i.of
 	// A host can resolve its own name to a private IP, so the view from a third host comes first.
