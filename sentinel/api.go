@@ -30,7 +30,7 @@ type (
 	Seq uint64
 )
 
-// Input is anything that can happen to a Sentinel. The set is sealed.
+// Input is anything that can happen to a Sentinel. The unexported method seals the set to this package.
 type Input interface{ isInput() }
 
 type (
@@ -118,7 +118,7 @@ func (ScriptDone) isInput() {}
 func (Slept) isInput()      {}
 func (Stopping) isInput()   {}
 
-// Action is anything that the core can request from its caller. The set is sealed.
+// Action is anything that the core can request from its caller. The unexported method seals the set to this package.
 type Action interface{ isAction() }
 
 type (

@@ -14,9 +14,10 @@ const maxCheckedNodes = 128
 // Check panics with an invariant.Violation if the core's state is inconsistent. These checks are too costly for
 // production: Step runs them if invariant.Enabled, and the simulator after some steps.
 //
-// A node that is scheduled later than its due time misses its work until another event touches it. So code that
-// changes an input of a deadline must touch that node in the same step. Conversely, a node that is still due after it
-// has acted would cause a busy loop.
+// A node is an object with timed work, such as a link. Touching it makes it act and recompute its deadline. A node that is
+// scheduled later than its due time misses its work until another event touches it. So code that changes an input of a
+// deadline must touch that node in the same step. Conversely, a node that is still due after it has acted would cause a
+// busy loop.
 //
 // Rule: S2.8, S2.10.
 func (c *Core) Check() {
@@ -77,7 +78,7 @@ func (c *Core) alignmentSlack(n node) time.Duration {
 	if len(c.conns) < pacing.AlignMinConns/2 && len(l.users) < 2 { // a small core does not align the turns of an unshared link
 		return 0
 	}
-	return c.params.InfoPeriod / 20
+	return c.params.InfoPeriod / 20 // pacing.Align moves a command by less than a twentieth of its period
 }
 
 // nodeText names n in the message of a violated invariant.

@@ -32,7 +32,7 @@ func (c *Core) noteOwnIP(ip string) {
 	if c.localIPs.Add(ip) {
 		return
 	}
-	// Temporary IPv6 addresses and DHCP fill the table over time. Hellos carry only the IPs of open connections.
+	// Temporary IPv6 addresses and DHCP fill the table (64 IPs) over time. Hellos carry only the IPs of open connections.
 	inUse := hello.LocalIPs{}
 	for _, cn := range c.conns { // any order: the result is a set
 		inUse[cn.localIP] = true
@@ -41,7 +41,8 @@ func (c *Core) noteOwnIP(ip string) {
 	c.localIPs.Add(ip)
 }
 
-// expireCloneWarning logs that the process with this Sentinel's run ID has stopped sending hellos.
+// expireCloneWarning logs that the process with this Sentinel's run ID has sent no hello for three publish periods, so that
+// an operator who saw the warning of checkForClone learns that the conflict has ended.
 //
 // Rule: B-932.
 func (c *Core) expireCloneWarning() {

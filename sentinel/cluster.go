@@ -17,6 +17,10 @@ import (
 	"gosentinel/sentinel/internal/problems"
 )
 
+// The view (rc.View) is the topology that is merged from the nodes' CLUSTER NODES replies. rc.Members has what the node at
+// each address reports about itself. A seed is a configured address from which the nodes are discovered. A sweep re-evaluates
+// all shards whose master is down. c.touch makes an object act at the end of this step.
+
 // redisCluster is a monitored Redis Cluster: what its nodes report, and one master for each of its shards. The rest of
 // the core treats a shard as a master named `<cluster>/<label>`. A cluster has its own deadline, at which it queries
 // seeds and continues the work that concerns all shards.
@@ -26,7 +30,7 @@ type redisCluster struct {
 	scheduleEntry
 	name  string
 	seeds []conf.Endpoint
-	// template is a template and is not monitored. It holds the options that all shards share, and the connection
+	// template is a master that is not monitored. It holds the options that all shards share, and the connection
 	// settings for seeds, which belong to no shard.
 	template master
 	shards   []*master
@@ -74,6 +78,7 @@ func (c *Core) addCluster(name string, seeds []conf.Endpoint, options conf.Optio
 	return rc
 }
 
+// newCluster builds the state of a cluster. The template gets an instance, with which the seeds are dialed like a master.
 func (c *Core) newCluster(name string, seeds []conf.Endpoint, options conf.Options) *redisCluster {
 	rc := &redisCluster{
 		name: name, seeds: seeds, Topology: cluster.NewTopology(),
@@ -134,7 +139,7 @@ func (rc *redisCluster) shardOptions() conf.Options {
 	return o
 }
 
-// pruneMembers drops the entries of addresses that belong to no shard any more.
+// pruneMembers drops the reports of addresses that belong to no shard any more, so that they do not accumulate.
 func (rc *redisCluster) pruneMembers() {
 	known := make([]replication.Addr, 0, len(rc.Members))
 	rc.eachNode(func(i *instance) { known = append(known, i.addr) })
@@ -180,7 +185,8 @@ func (rc *redisCluster) due(*Core) time.Duration {
 	return min(rc.lastRunAt+rc.period(), rc.sweep.Due())
 }
 
-// period is the interval of the periodic work. It is short while epochs are being raised, one node per period.
+// period is the interval of the periodic work. It is 100 ms while epochs are being raised after a takeover, because
+// bumpNextEpoch handles one node per period, and until it has finished a former master could reclaim its slots.
 func (rc *redisCluster) period() time.Duration {
 	if rc.bumps.IsPending() {
 		return tickPeriod
@@ -189,7 +195,7 @@ func (rc *redisCluster) period() time.Duration {
 }
 
 // querySeed sends CLUSTER NODES to the next seed if the cluster has no shards yet, or if their nodes have stopped
-// replying, for example because all addresses have changed. It also times out the previous query.
+// replying for 20 s, for example because all addresses have changed. It also times out the previous query.
 //
 // Rule: CL-3.
 func (c *Core) querySeed(rc *redisCluster) {
@@ -216,7 +222,7 @@ func (c *Core) querySeed(rc *redisCluster) {
 	c.emitNow(&Send{Link: rc.seedLink, Tag: makeTag(rc.seedLink, 1), Cmds: [][]string{{rc.template.commandName("CLUSTER"), "NODES"}}})
 }
 
-// endSeedQuery forgets the connection to a seed.
+// endSeedQuery forgets the connection to a seed, which is already closed, so that querySeed can try the next one.
 func (c *Core) endSeedQuery(rc *redisCluster) {
 	delete(c.seedConns, rc.seedLink)
 	rc.seedLink = 0
@@ -293,8 +299,8 @@ func (rc *redisCluster) needsOwnReport(i *instance, member *cluster.Member, now 
 	return m.failover.state != stateNone || hasUnexpectedRole || awaitsRepair
 }
 
-// shouldRefreshViewFrom reports whether to refresh the view from the reachable node i. After a change any node will do,
-// at most once a second. The routine refresh goes to the nodes in turn.
+// shouldRefreshViewFrom reports whether to refresh the view from the reachable node i. After a change any node will do, at
+// most once a second. The routine refresh, every 10 s, goes to the nodes in turn.
 func (rc *redisCluster) shouldRefreshViewFrom(i *instance, now time.Duration) bool {
 	return rc.NeedsUrgentRefresh(now) || rc.NeedsRoutineRefresh(now) && rc.isNextToPoll(i)
 }
@@ -309,7 +315,8 @@ func (rc *redisCluster) isNextToPoll(i *instance) bool {
 	})
 }
 
-// handleNodeReply dispatches a node's reply to a cluster query or command.
+// handleNodeReply dispatches a node's reply to a cluster query or command. For a replica, it first records whether that has
+// copied a different node at its master's address, because such a replica lacks the shard's data and must not be promoted.
 func (c *Core) handleNodeReply(i *instance, is sendKind, v resp.Value) {
 	if i.of.shard == nil {
 		return
@@ -339,7 +346,8 @@ func (c *Core) handleNodeReply(i *instance, is sendKind, v resp.Value) {
 	}
 }
 
-// handleClusterInfo records a CLUSTER INFO reply. Any change in it prompts a refresh of the view.
+// handleClusterInfo records a CLUSTER INFO reply. A change in it suggests a new topology, so ChangedAt prompts a refresh of
+// the view.
 func (c *Core) handleClusterInfo(rc *redisCluster, member *cluster.Member, v resp.Value) {
 	state, ok := cluster.ParseInfo(v.Str)
 	if !ok {

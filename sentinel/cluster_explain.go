@@ -35,7 +35,7 @@ func (c *Core) explainCluster(id ReqID, rc *redisCluster, asJSON bool) {
 }
 
 // cluster explains the state of the cluster's masters, because it determines whether a shard may be failed over.
-// It returns nil for a master that is not a shard.
+// It returns nil for a master that is not a shard. A master that is not up is shown with the age of its last reply, if any.
 //
 // Rule: CL-83.
 func (e explainer) cluster() []status.Reason {

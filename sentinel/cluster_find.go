@@ -9,7 +9,10 @@ import (
 	"gosentinel/sentinel/internal/diagnose"
 )
 
-// findShard adds the findings about a shard and, for the first shard, those about its cluster.
+// A finding is a problem that is reported to operators, with advice. This file gathers the facts, and package diagnose judges
+// and words them. The view is the topology that is merged from the nodes' CLUSTER NODES replies.
+
+// findShard adds the findings about a shard. Only the first shard adds those about the cluster, so that they appear once.
 //
 // Rule: CL-82.
 func (c *Core) findShard(m *master, found *diagnose.List) {
@@ -79,10 +82,12 @@ func (c *Core) findClusterWide(rc *redisCluster, found *diagnose.List) {
 	facts.Find(found)
 }
 
+// clusterNode describes a node that others suspect or have forgotten. The advice, such as CLUSTER MEET, needs its bus port.
 func (c *Core) clusterNode(rc *redisCluster, i *instance) diagnose.ClusterNode {
 	return diagnose.ClusterNode{Subject: c.subject(i), IP: i.addr.IP, BusPort: rc.BusPortAt(i.addr)}
 }
 
+// placedShard pairs a shard with the host or zone of its master, for advice on spreading masters and on the loss of a host.
 func (c *Core) placedShard(m *master) diagnose.PlacedShard {
 	return diagnose.PlacedShard{Name: m.name, Host: c.hostOf(m.announcedInstance())}
 }
@@ -103,7 +108,7 @@ func (c *Core) findUnknownCluster(rc *redisCluster, found *diagnose.List) {
 }
 
 // interruption describes a migration whose other end a failover has replaced. It returns nil for any other
-// migration. at is the master that has reported it.
+// migration. at is the master that has reported it. Redis replicas do not inherit open slots, so an operator must finish it.
 //
 // Rule: CL-82.
 func (c *Core) interruption(rc *redisCluster, at *instance, open cluster.Migration) *diagnose.Interruption {
@@ -139,7 +144,8 @@ func (c *Core) interruptionAt(master *instance) (first *diagnose.Interruption) {
 	return first
 }
 
-// migrations gathers the slot migrations of a cluster that has a view.
+// migrations gathers the slot migrations of a cluster that has a view. Atomic migrations (Redis 8.4, Valkey 9) show no open
+// slot in CLUSTER NODES, so they are detected from each master's CLUSTER INFO or INFO.
 func (c *Core) migrations(rc *redisCluster) diagnose.Migrations {
 	all := diagnose.Migrations{OpenSlots: rc.openSlots(), UnchangedFor: c.now.Mono - rc.OpenChangedAt}
 	for _, m := range rc.shards {

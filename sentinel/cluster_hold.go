@@ -13,7 +13,9 @@ import (
 )
 
 // This file collects the evidence that an automatic promotion in a cluster loses no more than the replication lag:
-// no slot of the shard is being migrated, and the replica holds the shard's data.
+// no slot of the shard is being migrated, and the replica holds the shard's data. A slot is open while it is being
+// migrated. Each end lists it only on its own line of CLUSTER NODES, and Redis replicas do not inherit it.
+// A sweep re-evaluates the failed shards, so it follows each report that a promotion may be waiting for.
 
 // pollMigrations follows an INFO with the query that reveals slot migrations: CLUSTER NODES at a master, unless
 // askedNodes says that it was just sent, and the count of imported keys at a replica.
@@ -31,7 +33,8 @@ func (c *Core) pollMigrations(i *instance, askedNodes bool) {
 		return
 	}
 	period := rc.PollPeriod(len(rc.shards))
-	// A master is exempt from the budget during a migration, and until it has reported after an SDOWN or an import.
+	// PollPeriod limits the replies to 5000 lines a second. A master is exempt from that during a migration, and until
+	// it has reported after an SDOWN or an import.
 	if len(member.Open) > 0 || member.OpenReportedAt <= max(rc.lastDownAt, i.of.shard.importedAt) {
 		period = min(period, 10*rc.sweepPeriod())
 	}
@@ -41,7 +44,8 @@ func (c *Core) pollMigrations(i *instance, askedNodes bool) {
 }
 
 // handleOwnLine handles a CLUSTER NODES reply that was requested for the node's own line. The other lines are read only if
-// that line contradicts the view. If the node is the shard's owner, its data set is recorded for copiedOtherNode.
+// that line contradicts the view. If the node is the shard's owner, its data set is recorded, so that
+// copiedOtherNode can recognize a replica that later copies a different node at this address.
 func (c *Core) handleOwnLine(rc *redisCluster, i *instance, v resp.Value) {
 	me, open, err := cluster.ParseSelf(v.Str)
 	if n := rc.NodeAt(i.addr); err != nil || n == nil || n.ID != me.ID || !slices.Equal(n.Slots, me.Slots) {
@@ -107,7 +111,7 @@ func (rc *redisCluster) eachOpenSlot(f func(at *instance, open cluster.Migration
 	})
 }
 
-// openSlots returns each slot that is being migrated, once.
+// openSlots returns each slot that is being migrated, once, although both ends of a migration report it.
 func (rc *redisCluster) openSlots() (slots []int) {
 	rc.eachOpenSlot(func(_ *instance, open cluster.Migration, _ []string) { slots = append(slots, open.Slot) })
 	slices.Sort(slots)
@@ -140,7 +144,7 @@ func (c *Core) promotionRisks(rc *redisCluster, down []*master) map[*master]*clu
 	}
 	risks := map[*master]*cluster.Risk{}
 	for _, m := range down {
-		// Waiting would erase the better copy, so only the risk to other shards counts (CL-45).
+		// m has lost data. Its replicas would copy that loss during a wait, so only the risk to other shards counts (CL-45).
 		if c.respondsUnfit(m) {
 			risks[m] = c.slotMismatch(m)
 			continue
@@ -167,6 +171,7 @@ func (c *Core) slotMismatch(m *master) *cluster.Risk {
 }
 
 // staleReplicas describes why the replicas of m cannot be trusted with its data; nil if one can, or none is reachable.
+// Such a risk holds the promotion, because the master may return with all its data.
 //
 // Rule: CL-43.
 func (c *Core) staleReplicas(m *master) *cluster.Risk {

@@ -14,7 +14,8 @@ import (
 )
 
 // This file sends commands to the nodes of a cluster. A replica is ordered to start an election or to take over, and
-// epochs are raised afterwards. The cluster itself assigns the slots and repoints the other nodes.
+// epochs are raised afterwards. The cluster itself assigns the slots and repoints the other nodes. An order is a
+// CLUSTER FAILOVER. The epochs here are the cluster's, not the Sentinels': a slot belongs to the claimant with the highest.
 //
 // Rule: CL-21, CL-35.
 
@@ -86,13 +87,14 @@ func (c *Core) withdrawOrder(r *replica) {
 }
 
 // awaitsShardSwitchover reports whether a switchover of a shard is in progress. Meanwhile its master pauses PUBLISH, and with it
-// every later command on the same connection.
+// every later command on the same connection. Hellos to it are therefore withheld, or they would block PING and INFO.
 func (f *failover) awaitsShardSwitchover() bool {
 	return f.isShardSwitchover && f.state == stateWaitPromotion
 }
 
 // shardSwitchoverRefusal returns why the running master m cannot switch over to r now, or nil. Besides a slot migration, a
-// recent role change of r forbids it.
+// recent role change of r forbids it: Redis 7.0 reuses the votes of r's last election for four node timeouts, and masters
+// do not vote for a node that they still list as a master. Writes would then be lost, or stall for five seconds.
 //
 // Rule: CL-40.
 func (c *Core) shardSwitchoverRefusal(m *master, r *replica) refusal.Reason {
@@ -177,7 +179,8 @@ func (m *master) hasUnprovenOwner(r *replica) bool {
 	return mayTakeOver && m.shard.HasUnprovenClaim(r.addr, m.addr)
 }
 
-// hasSentTakeover reports whether this Sentinel has sent r a TAKEOVER during the current outage of m.
+// hasSentTakeover reports whether this Sentinel has sent r a TAKEOVER during the current outage of m. r may have complied
+// even if it did not reply.
 func (m *master) hasSentTakeover(r *replica) bool {
 	return r.addr.Same(m.shard.takeoverTarget) && m.shard.takeoverSentAt > m.sdownSince
 }
@@ -215,8 +218,9 @@ func (c *Core) shardRetryPause(rc *redisCluster) time.Duration {
 	return 2*c.outlook(rc).Timeout() + time.Second
 }
 
-// scheduleEpochBumps schedules the epoch bumps if r was promoted by TAKEOVER. Bumps that are in progress start over, so that r
-// is included.
+// scheduleEpochBumps schedules the epoch bumps if r was promoted by TAKEOVER. That picks an epoch without a vote, so the
+// former master could return with an equal or higher one and reclaim its slots with old data. Bumps that are in progress
+// start over, so that r is included.
 func (c *Core) scheduleEpochBumps(m *master, r *replica) {
 	if m.shard == nil || !m.failover.isTakeover {
 		return
@@ -290,7 +294,8 @@ func (rc *redisCluster) instanceAt(a replication.Addr) (found *instance) {
 	return found
 }
 
-// handleBumpReply handles the reply to CLUSTER BUMPEPOCH. The next node must learn the reported epoch first.
+// handleBumpReply handles the reply to CLUSTER BUMPEPOCH. The next node must learn the reported epoch before its own bump, or
+// it would only draw level with this one.
 func (c *Core) handleBumpReply(rc *redisCluster, v resp.Value) {
 	epoch, ok := cluster.ParseBumpReply(v.Str)
 	if !ok {

@@ -41,7 +41,8 @@ func (c *Core) mayBeUnreachable(i *instance) bool {
 	return !i.connected() || c.hasNoReplySinceSwitch(i) || isReplyLate
 }
 
-// mayBeIsolated reports whether a node could be serving clients that this Sentinel cannot see.
+// mayBeIsolated reports whether a node could be serving clients that this Sentinel cannot see. A takeover could then create a
+// second master for the same slots.
 func (c *Core) mayBeIsolated(i *instance) bool {
 	return c.nodeLiveness(i) == cluster.Silent || c.mayBeUnreachable(i)
 }
@@ -101,7 +102,9 @@ func (c *Core) outlook(rc *redisCluster) *cluster.Outlook {
 	return o
 }
 
-// shardOutlook collects the part of the outlook that depends on one shard alone.
+// shardOutlook collects the part of the outlook that depends on one shard alone. A shard is lost if its master is ODOWN, and
+// promising if a replica could also be promoted now. HeardAt and OrderedAt delay a takeover until a master behind a partition
+// must have stopped accepting writes, so the latest plausible time is used.
 func (c *Core) shardOutlook(m *master) cluster.Lookout {
 	rc, at, lost := m.shard.of, &m.instance, m.odown
 	if m.sdown {

@@ -8,12 +8,13 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// HasCluster reports whether a Redis Cluster of that name is monitored.
+// HasCluster reports whether a Redis Cluster of that name is monitored. A history query for it covers all its shards.
 //
 // Rule: CL-6.
 func (c *Core) HasCluster(name string) bool { return c.clusterNamed(name) != nil }
 
 // ClusterOverviews returns the monitoring data of at most n clusters, starting at the index from. It is read-only.
+// Callers fetch a few at a time, because the core cannot step meanwhile and a cluster may have hundreds of shards.
 //
 // Rule: O-7, CL-84.
 func (c *Core) ClusterOverviews(from, n int) []status.ClusterOverview {
@@ -25,6 +26,9 @@ func (c *Core) ClusterOverviews(from, n int) []status.ClusterOverview {
 	return all
 }
 
+// clusterOverview summarizes a cluster for monitoring, SENTINEL CLUSTER and SENTINEL EXPLAIN. Needed is the majority of
+// masters that the cluster's own elections require. Covered counts the slots that have an owner, and Open those being
+// migrated.
 func (c *Core) clusterOverview(rc *redisCluster) status.ClusterOverview {
 	o := c.outlook(rc)
 	overview := status.ClusterOverview{Name: rc.name, Failover: rc.template.options.ClusterFailover, Shards: []string{}, Needed: len(rc.shards)/2 + 1, Hosts: c.clusterHosts(rc, o)}
@@ -56,7 +60,8 @@ func (c *Core) countsAsPromotable(r *replica) bool {
 	return !r.connected() || r.infoAt <= r.link.cmd.dialedAt || !c.decision(r.of).reportOf(r).Rejection.Applies()
 }
 
-// clusterHosts returns the hosts of a cluster's nodes, by name, with what the loss of each would mean now.
+// clusterHosts returns the hosts of a cluster's nodes, by name, with what the loss of each would mean now. A lost host
+// takes its Sentinels along, so the peers are counted too: if too few remain, they cannot promote replicas for the cluster.
 //
 // Rule: CL-81.
 func (c *Core) clusterHosts(rc *redisCluster, o *cluster.Outlook) []status.ClusterHost {
@@ -91,7 +96,8 @@ func (c *Core) clusterHosts(rc *redisCluster, o *cluster.Outlook) []status.Clust
 	return survey.Hosts()
 }
 
-// shardNodes lists m and then its replicas.
+// shardNodes lists m and then its replicas, each with any reason against its promotion. The list explains why the shard
+// would have no node to promote after the loss of a host.
 func (c *Core) shardNodes(m *master) []diagnose.ShardNode {
 	describe := func(i *instance, rejection string) diagnose.ShardNode {
 		return diagnose.ShardNode{Address: c.replicaName(i.addr), Host: c.hostOf(i), IsDown: i.sdown, Rejection: rejection}

@@ -17,7 +17,7 @@ import (
 )
 
 // This file has the upkeep that an operator enables or requests: moving masters back to their preferred nodes,
-// repairing outdated addresses, and removing dead nodes.
+// repairing outdated addresses, and removing dead nodes. The view is the topology merged from the CLUSTER NODES replies.
 
 // runUpkeep tracks how long the cluster has been stable, repairs addresses, and restores roles after a stable minute.
 //
@@ -54,8 +54,9 @@ func (c *Core) isUpkeepLeader(rc *redisCluster) bool {
 	return len(rc.shards) > 0
 }
 
-// isClusterStable reports whether the cluster is stable, and if so, its current epoch. All slots must be assigned and closed,
-// all nodes must be up and report cluster_state:ok with one epoch, and no shard may be in a failover or maintenance.
+// isClusterStable reports whether the cluster is stable, and if so, its current epoch. All slots must be assigned and not
+// in migration, all nodes must be up and report cluster_state:ok with one epoch, and no shard may be in a failover or
+// maintenance. Restoring roles is optional, so it waits for a minute of this rather than disturb a recovery.
 //
 // Rule: CL-52.
 func (c *Core) isClusterStable(rc *redisCluster) (epoch uint64, calm bool) {
@@ -107,7 +108,7 @@ func (c *Core) restoreRole(rc *redisCluster) {
 }
 
 // repairAddresses records which nodes are affected by an outdated address. If act is set and cluster-repair is on, it also sends
-// the command that repairs a lasting fault.
+// the command that repairs a fault that has lasted 10 s. Shorter ones are normal while the cluster bus spreads a change.
 //
 // Rule: CL-62, CL-63.
 func (c *Core) repairAddresses(rc *redisCluster, act bool) {
@@ -195,7 +196,8 @@ func (c *Core) forgetNode(id ReqID, rc *redisCluster, node string, force bool) {
 	c.touch(f)
 }
 
-// checkForgetNode returns the error reply if a node must not be forgotten.
+// checkForgetNode returns the error reply if a node must not be forgotten: it would rejoin, it still has slots or replicas,
+// or the only record of a slot migration names it. force skips only the checks on nodes that this Sentinel cannot reach.
 //
 // Rule: CL-60.
 func (c *Core) checkForgetNode(rc *redisCluster, node string, force bool) error {
@@ -217,7 +219,8 @@ func (c *Core) checkForgetNode(rc *redisCluster, node string, force bool) error 
 	return rc.View.CheckForget(&request)
 }
 
-// handleForgetReply handles one node's reply to CLUSTER FORGET.
+// handleForgetReply records one node's reply to CLUSTER FORGET. The touch runs act, which replies to the operator once
+// no node is awaited.
 func (c *Core) handleForgetReply(i *instance, v resp.Value) {
 	f := i.of.shard.of.pendingForget
 	if f == nil || !f.awaits[i] {

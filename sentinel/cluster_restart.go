@@ -7,14 +7,15 @@ import "gosentinel/internal/rules/cluster"
 //
 // Rule: CL-45, CL-46, CL-48.
 
-// isDownButVoting reports whether m is SDOWN although it still takes part in the cluster's elections.
+// isDownButVoting reports whether m is SDOWN although it still takes part in the cluster's elections. It then counts toward
+// the majority of masters that can elect its replica.
 func (c *Core) isDownButVoting(m *master) bool {
 	return c.respondsUnfit(m) || c.respondsWithDiskError(m)
 }
 
 // respondsWithDiskError reports whether m is SDOWN because it replies to PING with MISCONF.
 func (c *Core) respondsWithDiskError(m *master) bool {
-	// The error outlasts a second failure. A running server repeats it for the PING of every second.
+	// The recorded error remains if the server then stops responding. A running server repeats it for every PING.
 	isRecent := c.now.Mono-m.link.errorReplyAt <= 2*c.params.PingPeriod
 	return m.sdown && m.link.failure.RejectsWrites() && m.connected() && isRecent
 }
@@ -26,7 +27,7 @@ func (c *Core) respondsUnfit(m *master) bool {
 }
 
 // copiedOtherNode reports whether r has exchanged the shard's data for that of the node which has
-// replaced its master. Replication goes by address and ignores node IDs.
+// replaced its master. Replication goes by address and ignores node IDs. Promoting r would then lose the shard's data.
 func (r *replica) copiedOtherNode() bool {
 	m := r.of
 	return m.shard.IsReplaced(m.addr) && cluster.Replacement{Owner: m.shard.OwnerData, HadKeys: m.copies.history.Keys != 0, OtherReplID: m.info.ReplID}.WasCopiedBy(&r.info)

@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// optionsOrRefuse returns the target of SENTINEL SET: a master, or a cluster and the template of its shards' options.
-// It replies with an error and returns nil for an unknown name, and for a shard, which has no options of its own.
+// optionsOrRefuse returns the target of SENTINEL SET or REMOVE: a master, or a cluster and the template of its shards'
+// options. It replies with an error and returns nil for an unknown name, and for a shard, which is configured only through
+// its cluster.
 //
 // Rule: CL-2, CL-6.
 func (c *Core) optionsOrRefuse(in Request) (m *master, rc *redisCluster) {
@@ -28,7 +29,7 @@ func (c *Core) nameTaken(name string) bool {
 }
 
 // mastersOrRefuse returns the masters that a command names: one master, all shards of a cluster, or all masters for
-// `*`. For an unknown name it replies with an error and returns false.
+// `*`. For an unknown name it replies with an error and returns false. SENTINEL MAINTENANCE and FINDINGS use it.
 //
 // Rule: CL-6.
 func (c *Core) mastersOrRefuse(in Request) (masters []*master, known bool) {

@@ -9,6 +9,10 @@ import (
 	"gosentinel/sentinel/event"
 )
 
+// The view is the topology that is merged from the nodes' CLUSTER NODES replies. Each of its shards is monitored as a master,
+// and its owner is the node that has its slots. To force a shard is to start the cluster's election with CLUSTER FAILOVER
+// FORCE. A takeover (TAKEOVER) needs no votes, and is for a cluster that has lost its majority of masters.
+
 // reconcileShards adds, updates and removes masters so that they match the shards of the view. It never changes a master's
 // address: a switch in the cluster is followed through an election, so that all Sentinels report the same master.
 //
@@ -35,7 +39,8 @@ func (c *Core) reconcileShards(rc *redisCluster) {
 	}
 }
 
-// matchShards returns the master that represents each shard of the view, or nil.
+// matchShards returns the master that represents each shard of the view, or nil. Shards have no stable identity, because
+// owners, nodes and slots all change, so the match considers all of them, and addresses and names too.
 //
 // Rule: CL-4.
 func (rc *redisCluster) matchShards() []*master {
@@ -57,11 +62,12 @@ func (rc *redisCluster) matchShards() []*master {
 	return matched
 }
 
+// naming returns the settings that name a shard `<cluster>/<label>`. The label is configured, or else the lowest slot.
 func (rc *redisCluster) naming() cluster.Naming {
 	return cluster.Naming{Cluster: rc.name, Labels: rc.template.options.ClusterShards}
 }
 
-// addShard starts to monitor a shard. It returns nil at the limit of shards, or if it has no address or free name.
+// addShard starts to monitor a shard. It returns nil at the limit of 500 shards, or if it has no address or free name.
 func (c *Core) addShard(rc *redisCluster, s *cluster.Shard) *master {
 	at := rc.View.Node(s.Owner).Addr
 	if len(rc.shards) >= maxShards || at.Port == 0 {
@@ -118,7 +124,7 @@ func (c *Core) reconcileShardNodes(m *master, s *cluster.Shard) {
 	}
 }
 
-// renameShards renames the shards whose label has changed. It waits until the cluster has been stable for a while,
+// renameShards renames the shards whose label has changed. It waits until the cluster has been stable for a minute,
 // because a shard's lowest slot can change many times during a resharding.
 //
 // Rule: CL-5.

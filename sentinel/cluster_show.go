@@ -116,6 +116,7 @@ func (c *Core) showCluster(rc *redisCluster) resp.Value {
 }
 
 // refusingMasters are the reachable masters that reply to queries with CLUSTERDOWN or LOADING, as of their last poll.
+// They are not SDOWN, so without this list the cluster would be shown as up.
 //
 // Rule: CL-80.
 func (rc *redisCluster) refusingMasters() (refusing []*instance) {
@@ -139,7 +140,7 @@ func (c *Core) clusterVoters(rc *redisCluster) (voters, usable, need int) {
 	return voters, usable, need
 }
 
-// hostOf returns a node's failure domain: its zone if it has one, otherwise its host.
+// hostOf returns the failure domain of a node or peer, for placement and host loss: its zone, or else its host.
 func (c *Core) hostOf(i *instance) string {
 	if z := c.zone(i); z != "" {
 		return z
@@ -148,7 +149,8 @@ func (c *Core) hostOf(i *instance) string {
 }
 
 // placementMoves returns the switchovers that would put masters on their preferred nodes and spread them evenly over the hosts.
-// Only replicas that could be promoted safely now are considered.
+// Only replicas that could be promoted safely now are considered. A shard prefers the node of its first cluster-shard line.
+// The moves are shown to operators, and with cluster-roles restore they are also carried out, one at a time.
 //
 // Rule: CL-51.
 func (c *Core) placementMoves(rc *redisCluster) []cluster.Move {

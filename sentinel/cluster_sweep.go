@@ -7,7 +7,8 @@ import (
 	"gosentinel/internal/rules/cluster"
 )
 
-// sweepState is the state of the sweeps, in which the failed shards of a cluster are re-evaluated in a batch.
+// sweepState is the state of the sweeps, in which the failed shards of a cluster are re-evaluated in a batch. Each
+// decision depends on all nodes, so re-evaluating after every reply would cost the cube of the cluster's size.
 //
 // Rule: CL-44.
 type sweepState struct {
@@ -18,13 +19,15 @@ type sweepState struct {
 	fullReads   int                      // how many CLUSTER NODES replies were parsed whole, for tests of how cost grows
 }
 
+// sweepPeriod is the least time between two sweeps: 5 ms for every ten shards, up to 100 ms, and none below ten shards.
 func (rc *redisCluster) sweepPeriod() time.Duration { return cluster.SweepPeriod(len(rc.shards)) }
 
-// hasMasterDown reports whether a master is down, so that all nodes are polled more often.
+// hasMasterDown reports whether a master was SDOWN at the last sweep. All nodes are then polled more often.
 func (rc *redisCluster) hasMasterDown() bool { return rc.mastersDown > 0 }
 
 // sweepFailedShards re-evaluates the shards whose master is down. It sweeps immediately if the last sweep is a sweep period
-// old, and otherwise schedules the next one.
+// old, and otherwise schedules the next one. It also indexes the replication IDs, which expose a replica that has another
+// shard's data.
 func (c *Core) sweepFailedShards(rc *redisCluster) {
 	if !rc.sweep.TryBegin(c.now.Mono, rc.sweepPeriod()) {
 		if rc.sweep.Postpone() {
@@ -57,7 +60,8 @@ func (c *Core) sweepFailedShards(rc *redisCluster) {
 }
 
 // skimNodes handles a replica's CLUSTER NODES reply by its own line and its master's, if the view is fresh and both lines
-// agree with it. It reports whether that was enough. When masters fail, all their replicas reply at the same time.
+// agree with it. It reports whether that was enough. When masters fail, all their replicas reply at the same time. Parsing
+// each reply whole would be too costly in a large cluster.
 func (c *Core) skimNodes(rc *redisCluster, i *instance, me cluster.Node, text string) bool {
 	lines := rc.Skim(i.addr, me, text, c.now.Mono-rc.sweepPeriod())
 	if lines == nil {
@@ -77,8 +81,9 @@ func (c *Core) sweepClusterOf(m *master) {
 	}
 }
 
-// decider returns the decider that the shards share. It can be a sweep period old, which is enough to schedule an
-// election; sendClusterFailover discards it before a node is promoted. Read-only queries run concurrently and store nothing.
+// decider returns the snapshot of the cluster from which all its shards decide whether to fail over. While the core acts, it
+// can be a sweep period old, which is enough to schedule an election; sendClusterFailover discards it before a node is
+// promoted. Read-only queries accept one that is 20 periods old. They run concurrently, so they store nothing.
 func (c *Core) decider(rc *redisCluster) *cluster.Decider {
 	if d := rc.sweep.Shared(c.now.Mono, rc.sweepPeriod(), c.acting); d != nil {
 		return d
@@ -90,7 +95,8 @@ func (c *Core) decider(rc *redisCluster) *cluster.Decider {
 	return d
 }
 
-// shardDecisionIgnoringMaintenance is the decision for m, whose master is down, regardless of maintenance.
+// shardDecisionIgnoringMaintenance decides whether to wait, force an election or take over for m, whose master is down.
+// Maintenance would always yield a wait, and hide from callers whether the promotion is on hold because it could lose data.
 func (c *Core) shardDecisionIgnoringMaintenance(m *master) cluster.Decision {
 	rc := m.shard.of
 	by := c.decider(rc)

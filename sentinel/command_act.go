@@ -35,6 +35,7 @@ type pendingMonitor struct {
 	until  time.Duration
 }
 
+// act fails the command once its lookup has timed out. An empty address signals that to finishMonitor.
 func (p *pendingMonitor) act(c *Core) {
 	if c.now.Mono >= p.until {
 		c.finishMonitor(p, replication.Addr{})
@@ -148,7 +149,8 @@ func (c *Core) removeCommand(in Request) {
 	c.replyOnceSaved(in.ID)
 }
 
-// resetCommand handles SENTINEL RESET. It resets each master whose name matches the pattern, and replies with their number.
+// resetCommand handles SENTINEL RESET. Each master whose name matches the pattern drops its replicas, peers and failover,
+// so that stale entries disappear and the others are discovered again. The reply is the number of such masters.
 //
 // Rule: K-2.4.
 func (c *Core) resetCommand(in Request) {

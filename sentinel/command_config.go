@@ -11,7 +11,7 @@ import (
 	"gosentinel/sentinel/internal/names"
 )
 
-// settings returns the current values of SENTINEL CONFIG.
+// settings returns the current values of SENTINEL CONFIG, which GET reports and to which SET applies its changes.
 func (c *Core) settings() cmdargs.Settings {
 	return cmdargs.Settings{
 		ResolveHostnames: c.resolveHostnames, AnnounceHostnames: c.announceHostnames, AnnounceIP: c.announceIP, AnnouncePort: c.announcePort,
@@ -79,7 +79,8 @@ func (c *Core) applySettings(change cmdargs.Change) {
 	}
 }
 
-// savesHostNames reports whether the file would contain a host name with that value of announce-hostnames.
+// savesHostNames reports whether the file would contain a host name with that value of announce-hostnames. configSet then
+// refuses to leave resolve-hostnames off, because the next start would reject the file.
 func (c *Core) savesHostNames(announce bool) bool {
 	named := false
 	for _, m := range c.masters {
@@ -148,7 +149,7 @@ func (c *Core) debugCommand(in Request) {
 	}
 }
 
-// touchEverything recomputes all deadlines, because any of them may depend on a period that has changed.
+// touchEverything recomputes the deadlines of all masters and of the scripts, which may depend on a period that has changed.
 func (c *Core) touchEverything() {
 	for _, m := range c.masters {
 		c.touchMaster(m)

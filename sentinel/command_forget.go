@@ -14,7 +14,7 @@ import (
 //
 // Rule: G-60, G-61, K-2.21.
 
-// forgetCommand handles SENTINEL FORGET.
+// forgetCommand handles SENTINEL FORGET. LOCAL marks a forwarded command, which is not forwarded again.
 func (c *Core) forgetCommand(in Request) {
 	words := in.Args[3:]
 	if isLocal(in) { // a peer has forwarded the command and appended LOCAL
@@ -32,7 +32,8 @@ func (c *Core) forgetCommand(in Request) {
 }
 
 // forgetReplica removes a replica and forwards the command to the peers. It refuses during a failover, which may need
-// the replica, and while a working master lists the replica, which would be discovered again.
+// the replica, and while a working master lists the replica, which would be discovered again. In synchronous mode, it also
+// refuses to remove a member while the master is down, or if too few would remain to acknowledge writes.
 //
 // Rule: G-60.
 func (c *Core) forgetReplica(in Request, host, port string, force bool) {
@@ -67,7 +68,7 @@ func (c *Core) forgetReplica(in Request, host, port string, force bool) {
 }
 
 // forgetSentinel removes a peer from one master, or from all for the name "*", and forwards the command to the other
-// peers.
+// peers. Each Sentinel has its own list, in which the removed peer would otherwise still count toward the majority.
 //
 // Rule: G-61.
 func (c *Core) forgetSentinel(in Request, id string, force bool) {
@@ -105,7 +106,9 @@ func (c *Core) forgetSentinel(in Request, id string, force bool) {
 	c.awaitAcks(w)
 }
 
-// whyKeepPeer returns why p must not be removed, or nil.
+// whyKeepPeer returns why p must not be removed, or nil. Removal lowers the majority, so p must be SDOWN and have sent no
+// hello for 30 s, and no failover may be in progress. A majority, or expected-sentinels, must also be usable unless force is
+// set, because otherwise each side of a network partition could remove the other and elect its own leader.
 func (c *Core) whyKeepPeer(p *peer, force bool) refusal.Reason {
 	m := p.of
 	return forwarding.PeerRemoval{
@@ -134,7 +137,8 @@ func (c *Core) restoreResetReplicas(m *master) {
 	}
 }
 
-// replicaAddresses returns the addresses of m's replicas, except those that an unrelated server may have taken over.
+// replicaAddresses returns the addresses of m's replicas, except those that an unrelated server may have taken over. The list
+// is saved in the file and kept across a RESET, and such a server must not come back from it as a replica.
 func (m *master) replicaAddresses() (all []replication.Addr) {
 	for _, r := range m.replicas {
 		if !r.identity.IsReused {

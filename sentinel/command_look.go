@@ -9,6 +9,9 @@ import (
 	"gosentinel/sentinel/internal/resptable"
 )
 
+// A step is one call of Core.Step on the event loop. The methods of look give the same replies as the handlers that run in a
+// step, such as that of SENTINEL MASTERS. When one returns nil, the listener queues the request for a step instead.
+
 // These limit the work of one Look, because no step can run until it returns.
 const (
 	maxLookRows    = 64   // instances in a listing
