@@ -14,6 +14,9 @@ import (
 	"gosentinel/sentinel/status"
 )
 
+// A supervisor is the gosentinel process that starts and stops one Redis server. A member is a server that synchronous mode's
+// record lists. The announced instance is the master that clients are given, which during a failover may be the new one.
+
 const (
 	// maxApplicants bounds the unknown servers of one master that are being checked.
 	maxApplicants = 16
@@ -48,7 +51,8 @@ func (c *Core) registerCommand(in Request) {
 	c.reply(in.ID, reply.Reply())
 }
 
-// groupRegistration returns the fields of the reply that describe the group rather than the registering server.
+// groupRegistration returns the fields of the reply that describe the group rather than the registering server. A replica's
+// supervisor compares its offset with that of an exiting master (FinalOffset), and uses the master's maxmemory.
 func (c *Core) groupRegistration(m *master) replies.Registration {
 	reply := replies.Registration{
 		SentinelID: c.myID, Voters: m.voters(), Quorum: m.options.Quorum,

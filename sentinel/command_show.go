@@ -10,8 +10,9 @@ import (
 	"gosentinel/sentinel/internal/resptable"
 )
 
-// printer writes instances as rows of a reply, with ages relative to at. Steps and Core.Look share it, so that their
-// replies are identical.
+// printer writes instances as rows of a reply, with ages relative to at. Steps share it with Core.Look, which serves
+// read-only commands between steps, so that their replies are identical. For a short time after SENTINEL RESET,
+// listedReplicas and listedPeers return nothing, although discovery continues.
 type printer struct {
 	*resptable.Table
 	c  *Core
@@ -45,7 +46,8 @@ func (c *Core) showMaster(in Request) {
 	}
 }
 
-// showReplicas handles SENTINEL REPLICAS. It omits the replicas to which clients must not be sent.
+// showReplicas handles SENTINEL REPLICAS. It omits the replicas to which clients must not be sent: those with
+// replica-announced no, and addresses that an unrelated server now uses.
 func (c *Core) showReplicas(in Request) { c.showInstances(in, printer.replicas) }
 
 func (t printer) replicas(m *master) {
@@ -138,8 +140,8 @@ func (t printer) flags(i *instance) replies.Flags {
 	return f
 }
 
-// showMasterAddr handles SENTINEL GET-MASTER-ADDR-BY-NAME when the listener cannot serve it from the View. During a
-// failover, it returns the new master as soon as that has been promoted.
+// showMasterAddr handles SENTINEL GET-MASTER-ADDR-BY-NAME when the listener cannot serve it from the View, its copy
+// of the masters' addresses. During a failover, it returns the new master as soon as that has been promoted.
 //
 // Rule: K-2.2, R-15.
 func (c *Core) showMasterAddr(in Request) {
@@ -161,6 +163,7 @@ func (c *Core) showQuorum(in Request) {
 	}
 }
 
+// quorumReply builds the reply to CKQUORUM, which the overview and the refusal of a manual failover also use.
 func (c *Core) quorumReply(m *master) resp.Value {
 	return failovertext.QuorumReply(c.usableSentinels(m), m.options.Quorum, m.voters())
 }

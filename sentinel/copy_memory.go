@@ -16,7 +16,10 @@ import (
 	"gosentinel/sentinel/internal/supervised"
 )
 
-// This file turns INFO replies into what a Sentinel remembers about a group's data.
+// This file turns INFO replies into what a Sentinel remembers about a group's data. A group is a master and its
+// replicas, and a copy is one server's data. The history lists the master's recent replication IDs, by which copies are
+// compared. A restarted server may have lost data, so it is Unchecked until it is in sync or has been compared. A master's
+// restart is Pending until it is accepted, and until then the master can be replaced by a replica with a better copy.
 //
 // Rule: D-2, D-3.
 
@@ -88,7 +91,7 @@ func (i *instance) reportedOnThisConnection() bool {
 }
 
 // observeProcess updates what is known about i's process from its latest INFO. A restart discards all of that, except
-// for the revision.
+// for the revision of its configuration files. The replicas of a restarted master are queried, to compare their data with it.
 func (c *Core) observeProcess(i *instance) {
 	p, in, m := &i.process, &i.info, i.of
 	sighting := bestcopy.Sighting{
@@ -113,7 +116,7 @@ func (c *Core) observeProcess(i *instance) {
 	p.cannotSave = health.CannotSave(i.infoText)
 }
 
-// observeCopy adds i's latest INFO to the history of its group.
+// observeCopy adds i's latest INFO to the history of its group. A server that is loading has no copy to compare yet.
 func (c *Core) observeCopy(i *instance) {
 	m, in := i.of, &i.info
 	c.observeProcess(i)
@@ -136,7 +139,8 @@ func (c *Core) observeCopy(i *instance) {
 	}
 }
 
-// observeMaster records the replication ID and state of a loaded master.
+// observeMaster records the replication ID and state of a loaded master. While a restart is pending, it keeps the state
+// from before it (last) and the first one after it (first), because later writes could hide what the restart has lost.
 func (c *Core) observeMaster(m *master) {
 	memory, in, p := &m.copies, &m.info, &m.process
 	m.link.noteMasterOffset(in.MasterOffset)
@@ -155,7 +159,8 @@ func (c *Core) observeMaster(m *master) {
 	}
 }
 
-// observeKeys updates the saved key count from the INFO of a server that has the group's data.
+// observeKeys updates the saved key count from the INFO of a server that has the group's data. The count shows whether
+// an empty server has lost keys, or the group had none.
 func (c *Core) observeKeys(m *master, i *instance) {
 	memory := &m.copies
 	hasFirstKeys := memory.history.Keys == 0 && i.info.Keys > 0
@@ -168,8 +173,8 @@ func (c *Core) observeKeys(m *master, i *instance) {
 	}
 }
 
-// observeReplica adds r's latest INFO to its replication record. It also queries the master if that INFO suggests
-// that the master has changed.
+// observeReplica adds r's latest INFO to its replication record, which later shows whether r has the master's data. It
+// also queries the master if that INFO suggests that the master has returned or has a new replication ID.
 func (c *Core) observeReplica(r *replica) {
 	m, synced, wasLinked := r.of, r.record.SyncedID, r.record.LinkedSince(c.now.Mono)
 	r.record.Observe(replication.Observation{
@@ -192,8 +197,8 @@ func (c *Core) observeReplica(r *replica) {
 	}
 }
 
-// noteInterruption records when r stopped responding. A connection to a host that
-// lost power stays open, so the first unanswered PING bounds that time too.
+// noteInterruption records when r stopped responding, because a replica that stopped before its master may lack writes.
+// A connection to a host that lost power stays open, so the first unanswered PING bounds that time too.
 func (c *Core) noteInterruption(r *replica) {
 	if r.connected() {
 		return
@@ -205,12 +210,13 @@ func (c *Core) noteInterruption(r *replica) {
 	r.interruptedAt = min(r.interruptedAt, c.now.Mono, r.link.pings.LastValidReply+c.params.PingPeriod)
 }
 
-// isGroupReplID reports whether id is a replication ID of m's present data.
+// isGroupReplID reports whether id is a replication ID of m's present data. It tells the group's servers from unrelated ones.
 func (m *master) isGroupReplID(id string) bool {
 	return m.copies.history.Recent(id) || slices.ContainsFunc(m.replicas, func(r *replica) bool { return r.record.SyncedID == id })
 }
 
-// checkPersistence finds out whether i can keep data across a restart.
+// checkPersistence finds out whether i can keep data across a restart. A failover need not wait for a stopped server that
+// cannot, because it would return empty. INFO does not show whether snapshots are configured, so CONFIG GET save is needed.
 //
 // Rule: D-8.
 func (c *Core) checkPersistence(i *instance) {
@@ -236,7 +242,7 @@ func (c *Core) checkPersistence(i *instance) {
 // is about to enable its append-only file.
 func (i *instance) showsPersistence() bool { return i.info.Persists || membership.Preparing(&i.info) }
 
-// persistenceReply handles the reply to CONFIG GET save.
+// persistenceReply handles the reply to CONFIG GET save. A server without snapshots or an append-only file is volatile.
 func (c *Core) persistenceReply(i *instance, v resp.Value) {
 	takesNoSnapshots := i.process.saveSetting.Reply(v)
 	c.touch(&i.of.node)
@@ -244,7 +250,7 @@ func (c *Core) persistenceReply(i *instance, v resp.Value) {
 }
 
 // setVolatile records in the saved history whether i loses its data in a restart. If the list is full, it first drops
-// the servers that have left the group.
+// the servers that have left the group. The list has room for 32 servers.
 func (c *Core) setVolatile(i *instance, volatile bool) {
 	m, history := i.of, &i.of.copies.history
 	if !volatile && len(history.Volatile) == 0 {
@@ -273,7 +279,7 @@ func (c *Core) historyChanged(m *master) {
 	}
 }
 
-// saveHistory writes a changed history, unless another write has included it.
+// saveHistory writes a changed history once historyDelay has passed, unless another write has included it.
 func (c *Core) saveHistory(m *master) {
 	memory := &m.copies
 	if memory.saveAt == 0 || c.now.Mono < memory.saveAt {
@@ -298,7 +304,8 @@ func (c *Core) loadHistory(m *master) {
 	}
 }
 
-// switchCopies carries the memory over to a new master. promoted is its INFO as a master, if any.
+// switchCopies carries the memory over to a new master. promoted is its INFO as a master, if any. The history and the key
+// count describe the group, so they stay. The rest, including a pending restart, described the former master.
 func (c *Core) switchCopies(m *master, promoted *replication.Info) {
 	old := m.copies
 	m.copies = copyMemory{history: old.history, keys: old.keys, saveAt: old.saveAt, saveSeq: old.saveSeq}
@@ -311,7 +318,8 @@ func (c *Core) switchCopies(m *master, promoted *replication.Info) {
 	}
 }
 
-// retireProcess returns m's process as it is remembered once the server at addr has replaced it.
+// retireProcess returns m's process as it is remembered once the server at addr has replaced it. The switch discards a
+// pending restart from the history, so the former master is marked Unchecked instead: its data is still unconfirmed.
 func (m *master) retireProcess(addr replication.Addr) process {
 	p := m.process
 	p.Unchecked = p.Unchecked || m.copies.history.Pending > 0
@@ -322,6 +330,8 @@ func (m *master) retireProcess(addr replication.Addr) process {
 }
 
 // observeGroupData notes from a loaded server's INFO whether, as a master, it may get replicas during maintenance.
+// Maintenance suspends failovers, so a master can restart with less data and stay the master. Its replicas would then lose
+// data.
 //
 // Rule: G-100.
 func (c *Core) observeGroupData(i *instance) {
@@ -347,7 +357,8 @@ func (c *Core) distrustRestartsSince(m *master, stamp int64) {
 	}
 }
 
-// observeImport remembers an import across a restart of the master, which erases it from INFO.
+// observeImport remembers an import, in which the master replicates from outside the group during maintenance. A restart of
+// the master erases that from INFO, and the Sentinels need it to decide whether to fail over the restarted master.
 //
 // Rule: G-101.
 func (c *Core) observeImport(i *instance) {
@@ -367,5 +378,5 @@ func (m *master) resetCopies() { m.copies, m.process.Unchecked = copyMemory{}, f
 // takeProcessOf keeps what is known about the process of the replica that becomes the master.
 func (m *master) takeProcessOf(r *replica) { m.process = r.process }
 
-// noteServed records a PONG from a master that has loaded its data.
+// noteServed records a PONG from a master that has loaded its data. The time helps to judge which replicas are current.
 func (memory *copyMemory) noteServed(now time.Duration) { memory.servedAt = now }

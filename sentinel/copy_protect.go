@@ -28,7 +28,8 @@ type shutdownState struct {
 }
 
 // protectBestCopy detaches the servers through which the best copy could be overwritten. Unless that is urgent, it does so
-// only if the master is unfit or the failover has stalled, so an ordinary failover detaches nothing.
+// only if the master is unfit or the failover has stalled, so an ordinary failover detaches nothing. The best copy is the
+// most complete data in the group, and an unfit master responds but counts as down, as after a restart that lost data.
 func (c *Core) protectBestCopy(m *master, d *decision) {
 	stalled := m.odown && (d.Action == bestcopy.Wait || c.now.Mono >= m.odownSince+protectAfter)
 	servers := d.Urgent
@@ -45,7 +46,8 @@ func (c *Core) protectBestCopy(m *master, d *decision) {
 	}
 }
 
-// detach points i to port 0. purpose completes the log message.
+// detach points i to port 0. Synchronous mode also uses it, so that no replica gets ahead of the one that is to be promoted.
+// purpose completes the log message.
 func (c *Core) detach(i *instance, level event.Level, purpose string) {
 	c.logLine(level, fmt.Sprintf("Detaching %s from replication until the failover is decided, so that %s", i.describe(c), purpose))
 	c.sendNow(&i.link.cmd, pending{kind: sendFollowUp, inst: i}, replication.Detach(i.of.commandName))
@@ -53,13 +55,15 @@ func (c *Core) detach(i *instance, level event.Level, purpose string) {
 	c.requestInfoAfterCommand(i)
 }
 
-// mayBePromoting reports whether this Sentinel, or a leader that has its vote, may be promoting a server.
+// mayBePromoting reports whether this Sentinel, or a leader that has its vote, may be promoting a server. Detaching or
+// reattaching could then undo the promotion. reinstated means that the master itself is being promoted again.
 func (c *Core) mayBePromoting(m *master) bool {
 	f := &m.failover
 	return f.state > stateSelectSlave || f.promotionWasSent || f.kind.IsManual() || m.reinstated || c.awaitsLeader(m)
 }
 
-// awaitsLeader reports whether another Sentinel has this one's vote and is still acting on it.
+// awaitsLeader reports whether another Sentinel has this one's vote and is still acting on it. That is assumed until its
+// configuration arrives or the vote's lock ends. Callers then postpone what could conflict with that leader's failover.
 func (c *Core) awaitsLeader(m *master) bool {
 	b := &m.ballot
 	return b.Unfinished(m.configEpoch) && b.Vote != c.self() && c.now.Mono < b.LockEnd(c.voteStanding(m))
@@ -96,8 +100,8 @@ func (c *Core) mayDetach(i *instance) bool {
 	return i.of.odown
 }
 
-// reattachesNow reports whether r was detached during an outage that ended with the same master.
-// After a failover, parallel-syncs paces it like any other replica.
+// reattachesNow reports whether r was detached during an outage that ended with the same master, so that it is pointed
+// back without the usual wait. For failover-timeout after a failover, parallel-syncs paces it like any other replica.
 func (c *Core) reattachesNow(m *master, r *replica) bool {
 	return r.info.Detached() && (r.joinedAt != never || c.now.Mono > m.switched.at+m.failoverTimeout)
 }
@@ -132,7 +136,8 @@ func (c *Core) reattachBeforeForgetting(m *master) {
 	}
 }
 
-// reattach points r to the master's address if it is detached, and reports whether it has.
+// reattach points r to the master's address if it is detached, and reports whether it has sent the command. A replica whose
+// INFO predates the detaching counts as detached too.
 func (c *Core) reattach(r *replica, reply sendKind, occasion string) bool {
 	justDetached := r.detachedAt != 0 && r.infoSentAt <= r.detachedAt
 	switch {

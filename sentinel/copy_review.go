@@ -14,6 +14,9 @@ import (
 	"gosentinel/sentinel/internal/peermsg"
 )
 
+// A copy is one server's data. A master is unfit if it responds but counts as down, as after a restart that lost data which
+// a replica still has. Accepting a restart keeps the master, and its replicas then copy whatever data it has.
+
 // loadingPoll is how often a restarted server is queried while it loads, if a full sync that begins
 // as soon as it has finished could replace the best copy.
 const loadingPoll = 100 * time.Millisecond
@@ -62,7 +65,8 @@ func (c *Core) reviewCopies(m *master) {
 	memory.reviewAt = c.earliestFuture(d.Deadline, m.odownSince+protectAfter)
 }
 
-// recordLoss logs what a restarted master lacks, and then tracks whether the peers agree on the loss.
+// recordLoss logs what a restarted master lacks, and then tracks whether the peers agree on the loss. Agreement extends
+// the time for a failover from 5 s to 20 s, after which the restart is accepted. A Doubt is a sign of loss without proof.
 func (c *Core) recordLoss(m *master, d *decision) {
 	memory := &m.copies
 	switch {
@@ -84,7 +88,7 @@ func (c *Core) recordLoss(m *master, d *decision) {
 }
 
 // canElect reports whether enough Sentinels for an election are connected. A dead peer is not SDOWN
-// until down-after has passed.
+// until down-after has passed, so the connection is checked too. A displaced peer, whose identity is in doubt, cannot vote.
 func (m *master) canElect() bool {
 	connected := 1
 	for _, p := range m.peers {
@@ -148,7 +152,7 @@ func (c *Core) waitText(d *decision) string {
 	return failovertext.Wait(&d.Decision, failovertext.Master{Name: d.m.name, Error: failure.Text, IsErrorReply: failure.Fault.IsErrorReply()}, c.now.Mono)
 }
 
-// unfitTime is when m counts as down although it responds, or farAway.
+// unfitTime gives downTime the deadline for an unfit master: never, which is in the past and so means now, or else farAway.
 func (m *master) unfitTime() time.Duration {
 	if m.copies.unfit {
 		return never
@@ -156,8 +160,8 @@ func (m *master) unfitTime() time.Duration {
 	return farAway
 }
 
-// awaitsRestartCheck reports whether leases are withheld because the master may have restarted and
-// has not been compared with its replicas yet. A failover would discard what proxies write meanwhile.
+// awaitsRestartCheck reports whether leases, which permit proxies to write, are withheld because the master may have
+// restarted and has not been compared with its replicas yet. A failover would discard what proxies write meanwhile.
 //
 // Rule: G-44.
 func (c *Core) awaitsRestartCheck(m *master) bool {
@@ -181,6 +185,7 @@ func (c *Core) masterQueryReply(p *peer, v resp.Value) {
 	}
 }
 
+// forgetRisk drops what noteRisk has stored for addr, because it has been reported, is replaced or no longer applies.
 func (m *master) forgetRisk(addr replication.Addr) {
 	m.copies.risks = slices.DeleteFunc(m.copies.risks, func(r promotionRisk) bool { return r.addr.Same(addr) })
 }

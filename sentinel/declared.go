@@ -12,8 +12,11 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// applyDeclared makes the known servers and Sentinels follow the declared lists and counts. It removes
-// only what has stopped, so a wrong or outdated setting cannot take a working process out of the group.
+// An operator can declare a group's servers and Sentinels, as lists of addresses or as expected counts. Redis Sentinel keeps
+// a replaced one until SENTINEL RESET, and a dead Sentinel still counts toward the majority meanwhile.
+
+// applyDeclared makes the known servers and Sentinels follow the declared lists and counts. It removes only what is down or
+// is an unrelated server, so a wrong or outdated setting cannot take a working process out of the group.
 //
 // Rule: M-4, M-5, E-72.
 func (c *Core) applyDeclared(m *master) {
@@ -49,8 +52,8 @@ func (c *Core) resolveDeclared(m *master, e conf.Endpoint) (replication.Addr, bo
 	return addr, usable
 }
 
-// isUndeclared reports whether there is a list and addr is certainly not in it. An entry that is unusable or still
-// unresolved might refer to addr, so it counts as a match.
+// isUndeclared reports whether there is a list and addr is certainly not in it. An entry that is unusable might refer to
+// addr, as might an unresolved name if addr is an IP. Both count as a match, so that a DNS failure excludes no such process.
 func (c *Core) isUndeclared(list conf.AddressList, addr replication.Addr) bool {
 	return list != "" && !slices.ContainsFunc(list.Endpoints(), func(e conf.Endpoint) bool {
 		declared, usable := c.cachedAddress(e.Host, e.Port)
@@ -106,7 +109,8 @@ func (c *Core) removeUndeclaredPeer(m *master, isSettled bool) {
 }
 
 // recognition counts the Sentinels that are known to count this one as a voter. The readiness probe waits for them, so
-// that a rollout does not stop the next Sentinel before this one can take its place in an election.
+// that a rollout does not stop the next Sentinel before this one can take its place in an election. Awaited counts the voters
+// that are up but have sent no direct hello yet (noteDirectHello), and Required is a majority of the declared list.
 func (m *master) recognition() status.Recognition {
 	r := status.Recognition{Confirmed: 1}
 	if m.options.Peers != "" {
@@ -124,8 +128,8 @@ func (m *master) recognition() status.Recognition {
 	return r
 }
 
-// noteDirectHello records a hello that a peer has sent to this Sentinel's own port. A Sentinel sends
-// those only to peers that it knows, over the connection on which it requests their votes.
+// noteDirectHello records a hello that a peer has sent to this Sentinel's own port. A Sentinel sends those only to peers that
+// it knows, over the connection on which it requests their votes. So the sender counts this one.
 func (c *Core) noteDirectHello(payload []byte) {
 	p := c.helloPeer(payload)
 	if p != nil {

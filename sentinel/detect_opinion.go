@@ -24,13 +24,14 @@ func (p *peer) discardOpinion() {
 
 func noVoteReply() voteReply { return voteReply{Vote: voting.NewVote()} }
 
-// startElection discards the reply to the previous vote request and makes the next one due immediately.
+// startElection discards the reply to the previous vote request and makes the next one due immediately. A vote
+// counts only in the epoch for which it was requested, and each election has a new one.
 func (o *peerOpinion) startElection() {
 	o.voteReply = noVoteReply()
 	o.opinion.QueryNow()
 }
 
-// queryLost records that a connection has closed with a query in flight.
+// queryLost records that a connection has closed with a query in flight. The next query must not wait for its reply.
 func (o *peerOpinion) queryLost() {
 	o.opinion.EndQuery()
 	o.voteReply.EndRequest()

@@ -21,7 +21,9 @@ type rebootState struct {
 }
 
 // downTime returns when i becomes SDOWN unless new evidence arrives: the earliest deadline of all causes. A time that
-// has passed means that i is down. Any instance can time out; a master can also be down while it responds.
+// has passed means that i is down. Any instance can time out; a master can also be down while it responds. The last
+// line covers refused connections, a restart or replacement in synchronous mode, lost data, a configured master that a
+// failover has already replaced, and a shutdown. A cluster node also times out if another node has taken its address.
 //
 // Rule: B-311, B-413, D-10, G-52, G-54, CL-3.
 func (c *Core) downTime(i *instance) time.Duration {
@@ -111,7 +113,8 @@ func (c *Core) masterWentDown(m *master) {
 	}
 }
 
-// markDown sets the SDOWN flag and keeps the link's count of such users current.
+// markDown sets the SDOWN flag and updates the link's count of SDOWN instances. Peers of many masters can share one link,
+// and the count saves visiting them all at each reply to PING.
 func (i *instance) markDown(down bool) {
 	if i.sdown != down {
 		i.sdown = down
@@ -133,7 +136,8 @@ func (m *master) resetDown() {
 	m.endReboot()
 }
 
-// noteReboot records a new run ID of the master, if master-reboot-down-after-period is set.
+// noteReboot records a new run ID of the master, if master-reboot-down-after-period is set. The master then becomes
+// SDOWN unless it replies with PONG within that period, so that one that loads for long can be replaced.
 func (m *master) noteReboot(now time.Duration) {
 	if m.rebootDownAfter != 0 {
 		m.rebooted, m.rebootedAt = true, now
@@ -142,7 +146,8 @@ func (m *master) noteReboot(now time.Duration) {
 
 func (s *rebootState) endReboot() { s.rebooted = false }
 
-// killBusyScript sends SCRIPT KILL, once per SDOWN, to a server that replies with BUSY.
+// killBusyScript sends SCRIPT KILL, once per SDOWN, to a server that replies with BUSY. Ending the script may restore the
+// server without a failover. A server's link has only one user.
 //
 // Rule: B-305.
 func (c *Core) killBusyScript(l *link) {

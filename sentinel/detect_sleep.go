@@ -7,8 +7,8 @@ import (
 	"gosentinel/sentinel/event"
 )
 
-// sleepMin is the shortest suspension, or jump of the wall clock, that ages earlier observations. It equals the time
-// for which a leader may act on a vote.
+// sleepMin is the shortest suspension, or jump of the wall clock, that ages earlier observations. It equals the default
+// time for which a leader may act on a vote, without the allowance for the round trip.
 //
 // Rule: E-34.
 const sleepMin = 500 * time.Millisecond
@@ -43,7 +43,7 @@ func (c *Core) checkWallClock(from Stamp, in Input) {
 	}
 	jump := time.Duration(c.now.Wall-from.Wall)*time.Millisecond - (c.now.Mono - from.Mono)
 	if _, isSuspension := in.(Slept); isSuspension {
-		return // slept handles this input, which has the exact duration
+		return // handleSuspension handles this input, which has the exact duration
 	}
 	if jump.Abs() > c.params.TiltTrigger {
 		c.logLine(event.LevelWarning, fmt.Sprintf("The system clock jumped by %d ms; timeouts use the monotonic clock and are not affected", jump.Milliseconds()))

@@ -8,7 +8,8 @@ import (
 	"gosentinel/replication"
 )
 
-// durability tracks which changes of the state file have been written.
+// durability tracks which changes of the state file have been written. A change is required if later effects must wait for
+// it, as for a vote that a crash must not undo. Otherwise it is advisory.
 type durability struct {
 	seq         Seq           // the latest change of durable state
 	durableSeq  Seq           // changes up to this one are saved, or their write has failed and no effect waits for it

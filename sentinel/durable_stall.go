@@ -10,7 +10,8 @@ import (
 	"gosentinel/sentinel/internal/disk"
 )
 
-// writeReturned records the end of a write, and announces the end of a stall.
+// writeReturned records the end of a write, and announces the end of a stall. With strict durability, a failed write
+// counts as in progress until a retry succeeds. DiskSick tells the daemon whether a required change is still blocked.
 func (c *Core) writeReturned(in Persisted) {
 	d := &c.disk
 	wasStalled := d.Stalled
@@ -30,6 +31,8 @@ func (c *Core) writeReturned(in Persisted) {
 	}
 }
 
+// diskDue returns when checkDisk must act: once a write has taken a second, not counting this process's own stalls, and
+// again when a required change, such as a vote, begins to wait behind a stalled write for which nothing waited.
 func (c *Core) diskDue() time.Duration {
 	return c.disk.Due(c.now.Mono, c.totalStallTime, c.requiredSeq > c.durableSeq)
 }
@@ -59,7 +62,7 @@ func (c *Core) checkDisk() {
 	c.touchAll()
 }
 
-// warnNow logs a warning without waiting for pending writes.
+// warnNow logs a warning without waiting for pending writes. An ordinary log line could be held back by the disk it warns of.
 func (c *Core) warnNow(text string) {
 	c.emitNow(Emit{event.Event{Payload: text, Level: event.LevelWarning, LogOnly: true}})
 }
@@ -68,8 +71,8 @@ func (c *Core) warnNow(text string) {
 var diagnostics = strings.Fields(`info role sentinel|ckquorum sentinel|clusters sentinel|explain sentinel|findings sentinel|info-cache
 	sentinel|master sentinel|masters sentinel|pending-scripts sentinel|replicas sentinel|sentinels sentinel|slaves`)
 
-// requestWithoutDisk handles a command while a change cannot be saved, which can last for days. Replies normally wait
-// for the write. Those to diagnostic commands are released immediately, so that an operator can find the cause.
+// requestWithoutDisk handles a command while writes fail under strict durability, which can last for days. Replies normally
+// wait for the write. Those to diagnostic commands are released immediately, so that an operator can find the cause.
 //
 // Rule: R-8.
 func (c *Core) requestWithoutDisk(in Request, h handler) {

@@ -57,7 +57,8 @@ func (c *Core) handlePersisted(in Persisted) {
 	c.openVoteReplyGates()
 }
 
-// awaitWrite schedules m for when the latest change has been saved.
+// awaitWrite schedules m for when the latest change has been saved. It follows a vote, the start of an election and a
+// promotion, because what m does next depends on that write, and no timer would wake it.
 func (c *Core) awaitWrite(m *master) {
 	c.waiting = append(c.waiting, writeWaiter{c.seq, m, m.ballot.Epoch})
 }
