@@ -13,6 +13,10 @@ import (
 	"gosentinel/sentinel/internal/voting"
 )
 
+// An attempt is one try at a failover, and begins with an election in a new epoch. A vote locks its voter: it briefly refuses
+// other candidates. While a lease lasts, this Sentinel does not vote, so that the proxy that holds it may write. A displaced
+// peer has no vote, because another process may be replying at its address. In a dispute, two masters share one config epoch.
+
 // election is the state of this Sentinel's elections for one master.
 type election struct {
 	voting.History
@@ -63,7 +67,8 @@ func (c *Core) expireBackoff(m *master) {
 // self returns this Sentinel's run ID as a candidate.
 func (c *Core) self() quorum.RunID { return quorum.RunID(c.myID) }
 
-// stepElection starts an attempt if one is due, or counts the votes of the attempt in progress.
+// stepElection starts an attempt if one is due, or counts the votes of the attempt in progress. An Adoption accepts a
+// server that is already the master, and a Dispute selects or confirms an address. Automatic is the ordinary failover.
 func (c *Core) stepElection(m *master) {
 	e := &m.election
 	switch m.failover.state {
@@ -77,7 +82,7 @@ func (c *Core) stepElection(m *master) {
 			if !m.belongsToCluster() {
 				kind = attempt.Adoption
 			}
-		// The master is up, but a new epoch must confirm it or change its synchronous record.
+		// The master is up, but a new epoch must confirm it, or change the members that its synchronous record lists.
 		case m.disputedSince != never, c.needsConfirmingElection(m), m.sync.change.IsNeeded:
 			kind = attempt.Dispute
 		}
@@ -207,14 +212,13 @@ func (c *Core) slot(m *master) time.Duration {
 func (c *Core) startAttempt(m *master, kind attempt.Kind) {
 	invariant.That(m.failover.state == stateNone, "B-701", "starting a failover of %s while another is in state %s", m.name, m.failover.state)
 	invariant.That(kind.IsManual() || !c.tilt && !c.disk.Blocking, "E-10", "starting a failover of %s during TILT or a stalled disk write", m.name)
+	// Unfinished work of the previous failover belongs to its epoch, so none of its commands may be sent in the new one.
 	c.endRepointing(m)
-	// Unfinished work of the previous failover belongs to its epoch, so none of its commands may be sent in the new
-	// one.
 	epoch := c.advanceEpoch(m)
 	invariant.That(epoch > m.configEpoch, "E-60", "starting a failover of %s in epoch %d, but its config epoch is %d", m.name, epoch, m.configEpoch)
 	c.markMasterChanged(m)
 	m.election.NoteAttempt(c.now.Mono)
-	// Without an SDOWN, as in a manual failover, the last snapshot is from an earlier outage.
+	// Which replicas follow m is normally recorded at SDOWN. Without one, as in a manual failover, that record is outdated.
 	if !m.sdown {
 		c.snapshotFollowers(m)
 	}
@@ -267,7 +271,7 @@ func (c *Core) ownVoteCounts(m *master) bool {
 	return m.failover.voteSeq <= c.durableSeq && c.now.Mono >= c.leasedUntil(m)
 }
 
-// voteStates returns the state of each peer's vote, as the input of quorum.Count.
+// voteStates returns the state of each peer's vote for quorum.Count. No reply is expected of a disconnected or displaced peer.
 func (c *Core) voteStates(m *master) []quorum.Voter {
 	voters := make([]quorum.Voter, 0, len(m.peers))
 	for _, p := range m.peers {
@@ -302,7 +306,7 @@ func (m *master) votesGranted() int {
 }
 
 // voteGrace returns how long a peer may leave a vote request unanswered in a contested election before its vote is written
-// off.
+// off. It is four round trips, at least 100 ms, and doubles with each of up to six lost elections, in case the peer is slow.
 func (c *Core) voteGrace(m *master) time.Duration {
 	slowestRTT := time.Duration(0)
 	for _, p := range m.peers {
@@ -341,7 +345,7 @@ func (c *Core) countVotes(m *master) {
 	}
 }
 
-// electionEnd returns the first time at which votes are too late.
+// electionEnd returns the first time at which votes are too late: just after the election timeout, which is 10 s by default.
 func (c *Core) electionEnd(m *master) time.Duration {
 	return m.failover.startedAt + m.timing(c).Election() + 1
 }
@@ -403,7 +407,7 @@ func (c *Core) shortenPause(m *master) {
 }
 
 // observeEligibility records which servers can be promoted. It reports whether one has become eligible, or
-// min-good-replicas is newly met, since the last call.
+// min-good-replicas is newly met, since the last call. Only such a change justifies an early retry after a failed attempt.
 func (c *Core) observeEligibility(m *master) (hasImproved bool) {
 	enough, d := c.hasEnoughGoodReplicas(m), c.decision(m)
 	hasImproved = m.election.ObserveGroup(enough, d.chosen() == &m.instance)

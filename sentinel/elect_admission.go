@@ -16,7 +16,8 @@ type admission struct {
 	roomFreed bool
 }
 
-// peersBusy reports whether an election for m needs the vote of a busy peer.
+// peersBusy reports whether an election for m needs the vote of a busy peer, which has yet to reply to 32 elections. If no
+// peer is busy, the election is not queued even if too few are connected, because no reply would end its wait.
 func (m *master) peersBusy() bool {
 	busy, ready := 0, 1
 	for _, p := range m.peers {
@@ -31,6 +32,7 @@ func (m *master) peersBusy() bool {
 	return busy > 0 && ready < quorum.Need(m.voters(), m.options.Quorum)
 }
 
+// queueElection makes m wait, at most once in the queue, until admitElection finds that its peers have room.
 func (c *Core) queueElection(m *master) {
 	if !m.queuedForElection {
 		m.queuedForElection = true
@@ -38,7 +40,8 @@ func (c *Core) queueElection(m *master) {
 	}
 }
 
-// admitElection schedules one queued master whose peers have room, and reports whether there was one.
+// admitElection schedules one queued master whose peers have room, and reports whether there was one. It admits only one,
+// so that the requests of that election count toward the limit before the next is considered.
 func (c *Core) admitElection() bool {
 	a := &c.admission
 	if !a.roomFreed {
@@ -67,5 +70,5 @@ func (c *Core) admitElection() bool {
 	return false
 }
 
-// freeRoom records that a vote request is no longer in flight, so a queued election may start.
+// freeRoom records that a peer has dropped below the limit, or its connection has closed, so a queued election may start.
 func (a *admission) freeRoom() { a.roomFreed = true }

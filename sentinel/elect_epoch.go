@@ -122,7 +122,8 @@ func (c *Core) setConfigEpoch(m *master, epoch quorum.Epoch) {
 	c.markMasterChanged(m)
 }
 
-// loadEpochs restores the config epoch and the last vote from the state file.
+// loadEpochs restores the config epoch and the last vote from the state file. A vote above the config epoch may belong to
+// a failover that is still in progress, so this Sentinel then casts no other vote for 2 s.
 func (c *Core) loadEpochs(m *master, f *conf.Master) {
 	m.configEpoch = quorum.Epoch(f.ConfigEpoch)
 	// Without a leader-epoch line, earlier votes are unknown. The ballot then stays at the current epoch, so that this

@@ -40,7 +40,8 @@ func (c *Core) answerVoteRequest(v voteRequest) {
 	}
 }
 
-// awaitVoteRequests has m evaluated again when a delayed reply to a peer has been sent.
+// awaitVoteRequests has m evaluated again when a delayed reply to a peer has been sent. m's election waits for that, because
+// a vote request of the higher-ranked peer may be queued behind the reply.
 func (c *Core) awaitVoteRequests(m *master) {
 	if !m.election.awaitsVoteRequests {
 		m.election.awaitsVoteRequests = true

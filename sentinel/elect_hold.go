@@ -18,13 +18,14 @@ import (
 // switchesKept limits the remembered switch times of a master. It is the largest count that failover-limit accepts.
 const switchesKept = conf.MostFailovers
 
-// heldUntil returns when the last hold on an automatic failover of m ends, or never if there is none. The time may be
-// in the past, because election slots count from it.
+// heldUntil returns when the last hold on an automatic failover of m ends, or never (the distant past) if there is none. The
+// time may be in the past, because the Sentinels take turns from then. Besides the settings, a hold can be the wait for a
+// cluster's own failover (clusterHold), or for one more attempt to reach the master after a network outage (retryEnd).
 func (c *Core) heldUntil(m *master) time.Duration {
 	return max(c.maintenanceHold(m), c.limitedUntil(m), c.streamingUntil(m), c.clusterHold(m), c.retryEnd(m))
 }
 
-// heldBy returns what postpones an automatic failover of m, or nil.
+// heldBy returns which hold of heldUntil postpones an automatic failover of m, or nil. It words the reason for operators.
 func (c *Core) heldBy(m *master) refusal.Reason {
 	now, limit := c.now.Mono, &m.options.FailoverLimit
 	switch {
@@ -51,7 +52,8 @@ func (c *Core) whyShardWaits(m *master) refusal.Reason {
 	return refusal.Quote(c.shardDecision(m).Because)
 }
 
-// limitedUntil returns when failover-limit allows the next switch of m, or never if too few switches have occurred.
+// limitedUntil returns when failover-limit allows the next switch of m, or never if too few switches have occurred. The
+// setting allows Most switches per Within, so the oldest of the last Most must leave that window first.
 //
 // Rule: G-83.
 func (c *Core) limitedUntil(m *master) time.Duration {
@@ -62,7 +64,8 @@ func (c *Core) limitedUntil(m *master) time.Duration {
 	return m.switches[len(m.switches)-limit.Most] + capDuration(limit.Within)
 }
 
-// noteSwitch counts a change of m's address toward failover-limit, unless this Sentinel has led it as a failback.
+// noteSwitch counts a change of m's address toward failover-limit, unless this Sentinel has led it as a failback. That is a
+// planned return to the preferred server, and must not use up the failovers that are allowed for outages.
 func (c *Core) noteSwitch(m *master) {
 	if m.failback.epoch == m.configEpoch {
 		return
@@ -147,10 +150,11 @@ func (c *Core) acknowledge(in Request) {
 	c.awaitAcks(w)
 }
 
-// uncountLastSwitch exempts the last switch from the failover limit.
+// uncountLastSwitch exempts the last switch from the failover limit, once a peer has reported that it was a failback.
 func (m *master) uncountLastSwitch() {
 	m.switches = slices.DeleteFunc(m.switches, func(at time.Duration) bool { return at == m.switched.at })
 }
 
-// forgetSwitches exempts all past switches from the failover limit.
+// forgetSwitches exempts all past switches from the failover limit: after SENTINEL ACK, or when a Sentinel that joins a
+// group first learns its master, which is no failover.
 func (m *master) forgetSwitches() { m.switches = nil }

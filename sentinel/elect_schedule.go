@@ -8,6 +8,9 @@ import (
 
 // This file collects the facts from which quorum.Candidacy schedules an election. Only planElection
 // and noteProgress change anything, so that explanations can use the same facts.
+//
+// A vote is unfinished until a configuration of its epoch or a later one is known. Meanwhile this Sentinel grants proxies no
+// lease, without which they do not write. As times, never is the distant past and farAway is the distant future.
 
 // planElection returns when this Sentinel starts an election for m, or farAway. If only an event can end the wait, it
 // registers m to be woken by that event.
@@ -38,7 +41,7 @@ func (c *Core) planElection(m *master) time.Duration {
 	return facts.Schedule().Start
 }
 
-// schedule is the schedule that planElection follows.
+// schedule returns the schedule that planElection follows, without its side effects, so that explanations can show it.
 func (c *Core) schedule(m *master) quorum.Schedule {
 	facts := c.electionFacts(m, c.electionNeed(m))
 	return facts.Schedule()
@@ -96,7 +99,9 @@ func (c *Core) electionNeed(m *master) electionNeed {
 	return need
 }
 
-// prospect returns what an election could achieve now and, for quorum.AwaitsBestCopy, when that wait ends.
+// prospect returns what an election could achieve now and, for quorum.AwaitsBestCopy, when that wait ends. That wait is for
+// a missing server that may have better data, and AwaitsMembers for enough synchronous members to respond. Both postpone
+// the election. With NoReplica, this Sentinel still starts one, but after its peers, which may see a replica.
 func (c *Core) prospect(m *master, purpose quorum.Purpose) (quorum.Prospect, time.Duration) {
 	needsNoReplica := purpose == quorum.KeepMaster && !m.synchronous()
 	switch {
@@ -133,7 +138,9 @@ func (c *Core) voteLockEnd(m *master) time.Duration {
 	return m.ballot.LockEnd(c.voteStanding(m))
 }
 
-// electionFacts collects the input of quorum.Candidacy.Schedule, and changes nothing.
+// electionFacts collects the input of quorum.Candidacy.Schedule, and changes nothing. PeersAudible is since when the vote
+// requests of all higher-ranked peers can arrive: farAway while one may be queued behind a reply that waits for the disk.
+// RedisSentinelLead is the head start that a Redis Sentinel gets if this Sentinel sees no replica to promote.
 func (c *Core) electionFacts(m *master, need electionNeed) quorum.Candidacy {
 	e := &m.election
 	voteOpen := m.ballot.Unfinished(m.configEpoch) && m.ballot.Vote != ""

@@ -8,7 +8,9 @@ import (
 	"gosentinel/sentinel/event"
 )
 
-// decideVote decides on a vote request and applies the consequences. The caller replies with the resulting ballot.
+// decideVote decides on a vote request and applies the consequences. The caller replies with the resulting ballot, which
+// is the last vote cast. Voting is suspended after a start with an unwritable state file, which may have lost votes. In
+// synchronous mode, a candidate with an outdated record of the members gets no vote, because it could lose writes.
 //
 // Rule: E-20, G-81.
 func (c *Core) decideVote(m *master, epoch quorum.Epoch, candidate quorum.RunID) {
@@ -78,7 +80,9 @@ func (c *Core) yieldToCandidate(m *master, candidate quorum.RunID) {
 	c.endAttempt(m)
 }
 
-// voteStanding returns the facts that a vote for m depends on, other than the ballot.
+// voteStanding returns the facts that a vote for m depends on, other than the ballot. Most concern the lock: after a vote,
+// this Sentinel refuses other candidates while that one keeps repeating its request, so that its failover is not disrupted.
+// The lock is longer for a Redis Sentinel, which repeats it only once a second. Only a vote for a known peer locks.
 //
 // Rule: E-11, E-22.
 func (c *Core) voteStanding(m *master) quorum.Standing {
@@ -123,8 +127,8 @@ func (c *Core) selfLocked(m *master) bool {
 	}
 }
 
-// freshVotes counts the votes for this Sentinel that were requested or renewed within the vote lease, including its
-// own. An older vote is not reliable, because that voter's lock may have ended.
+// freshVotes counts the votes for this Sentinel that were requested or renewed within the vote lease (by default 500 ms and a
+// round trip), including its own. An older vote is not reliable, because that voter's lock may have ended.
 //
 // Rule: E-34, E-36.
 func (c *Core) freshVotes(m *master) int {

@@ -75,12 +75,13 @@ func (c *Core) publishEvent(t event.Type, e event.Event, m *master) {
 	}
 }
 
-// logLine writes a line to the log only.
+// logLine writes a line to the log only, without publishing it to subscribers. The line waits for pending disk writes.
 func (c *Core) logLine(level event.Level, text string) {
 	c.emit(Emit{event.Event{Payload: text, Level: level, LogOnly: true}})
 }
 
-// logCoded is logLine for a line that has a code. e holds the code and its related fields.
+// logCoded is logLine for a line that has a code, by which programs recognize it. e holds the code and its related fields.
+// If the code warns of data loss, the line also goes into the master's outage report.
 func (c *Core) logCoded(level event.Level, e event.Event, text string) {
 	e.Payload, e.Level, e.LogOnly = text, level, true
 	c.emit(Emit{e})
@@ -109,7 +110,8 @@ func (c *Core) publishPeerView(m *master) {
 	m.view = clientView{} // clients have the current address, so no switch is hidden from them any longer
 }
 
-// viewEffect returns the effect that gives clients the current address of m.
+// viewEffect returns the effect that gives clients the current address of m. During a failover, that is the promoted
+// replica's as soon as its promotion is confirmed.
 func (c *Core) viewEffect(m *master) Show {
 	addr := m.announcedAddr()
 	return Show{Master: m.name, Host: addr.Shown(c.announceHostnames), Port: addr.Port}

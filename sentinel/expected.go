@@ -12,7 +12,9 @@ import (
 	"gosentinel/sentinel/internal/identity"
 )
 
-// This file gathers the facts for package roster, which applies expected-sentinels and expected-replicas.
+// This file gathers the facts for package roster, which applies expected-sentinels and expected-replicas. With these counts,
+// a dead member is removed automatically once it has been replaced. IsReused marks a replica's address at which an
+// unrelated server now runs. Such a server is not reconfigured, because making it a replica would erase its data.
 //
 // Rule: E-71, E-72, E-73.
 
@@ -31,7 +33,8 @@ func (m *master) forgetAfter() time.Duration {
 	return cmp.Or(m.options.ForgetAfter, roster.DefaultForgetAfter)
 }
 
-// requestRoster requests p's peer list after each hello if expected-sentinels is set.
+// requestRoster requests p's peer list after each hello if expected-sentinels is set. A peer that is down here stays while a
+// healthy peer lists it as up, so that two Sentinels that are partitioned only from each other do not remove each other.
 func (c *Core) requestRoster(p *peer) {
 	if p.of.expectedSentinels() == 0 || !p.connected() || p.link.isFull() {
 		return
@@ -41,13 +44,15 @@ func (c *Core) requestRoster(p *peer) {
 	}
 }
 
+// rosterReply stores p's reply to requestRoster, and has the master evaluated again, because a peer may now be removable.
 func (c *Core) rosterReply(p *peer, v resp.Value, askedAt time.Duration) {
 	if p.roster.Receive(v, census.Conn(p.link.cmd.id), askedAt) {
 		c.touch(&p.of.node)
 	}
 }
 
-// rosterPeer collects the facts about p that decide whether it, or another peer, may be removed.
+// rosterPeer collects the facts about p that decide whether it, or another peer, may be removed. A displaced peer is one at
+// whose address another process replies. It need not become SDOWN, so only its last hello shows how long it has been dead.
 func (c *Core) rosterPeer(p *peer) roster.Peer {
 	now := c.now.Mono
 	facts := roster.Peer{
@@ -87,7 +92,8 @@ func (c *Core) isReplacedPeer(p *peer) bool {
 	return g.MayForget(c.rosterPeer(p))
 }
 
-// isSurplus reports whether the group has the expected replicas without r, which is not in sync.
+// isSurplus reports whether the group has the expected replicas without r, which is not in sync. r may then be removed if it
+// stays down, or marked IsReused if it has unrelated data.
 func (c *Core) isSurplus(r *replica) bool {
 	m := r.of
 	// A declared server would be added again immediately.
@@ -102,10 +108,11 @@ func (r *replica) mayBeFormerMaster() bool {
 	return r.identity.IsReused && r.info.Role != replication.Replica
 }
 
-// isAnnounced reports whether clients may be sent to r.
+// isAnnounced reports whether clients may be sent to r: its replica-announced setting allows it, and it belongs to the group.
 func (r *replica) isAnnounced() bool { return r.info.Announced && !r.identity.IsReused }
 
-// savedFormerMasters returns the value of the former-masters setting for the configuration file.
+// savedFormerMasters returns the value of the former-masters setting for the configuration file. These servers get no
+// known-replica line, because a restarted Sentinel could then make them replicas.
 func (m *master) savedFormerMasters() string {
 	var names []string
 	for _, r := range m.replicas {
@@ -134,7 +141,8 @@ func (c *Core) mayForgetReplicas(m *master) bool {
 	return !peerMayLead && !c.inMaintenance(m)
 }
 
-// isInSync reports whether r replicates from the master and keeps up.
+// isInSync reports whether r replicates from the master and keeps up. INFO from an earlier connection does not count,
+// because it may describe another process.
 func (r *replica) isInSync() bool {
 	hasCurrentInfo := !r.sdown && r.reportedOnThisConnection()
 	return hasCurrentInfo && r.role == replication.Replica && r.info.LinkUp && !r.isStray() && !r.of.lags(r)

@@ -96,7 +96,8 @@ func (e explainer) config() []status.Reason {
 	return []status.Reason{config.Reason()}
 }
 
-// ping explains why this Sentinel considers the master SDOWN or not.
+// ping explains why this Sentinel considers the master SDOWN or not. A master is also SDOWN once it has reported the replica
+// role for ReplicaLimit. StalledAgo is set if this Sentinel's own TILT or suspension has restarted the down-after timer.
 func (e explainer) ping() []status.Reason {
 	c, m, l := e.c, e.m, e.m.link
 	p := diagnose.PingState{
@@ -128,6 +129,8 @@ func (e explainer) agreement() []status.Reason {
 	return []status.Reason{a.Reason(), diagnose.ExplainUsable(a.Electorate, a.Peers)}
 }
 
+// peerStates returns each peer's reachability, opinion of the master and vote, for the reasons about ODOWN and the attempt.
+// Upstream means Redis Sentinel. A displaced peer has no vote, because another process may be replying at its address.
 func (e explainer) peerStates() (states []diagnose.PeerState) {
 	for _, p := range e.m.peers {
 		isUpstream := !p.link.isGosentinel && p.link.identity.Proof != peermsg.ProofNone // the kind of a peer that has never replied is unknown

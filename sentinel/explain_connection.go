@@ -43,7 +43,8 @@ func (c *Core) connectionErrors(m *master) (all []status.ConnectionError) {
 	return all
 }
 
-// unreachableReason returns the reason why this Sentinel has no working connection to the master, or nil.
+// unreachableReason returns the reason why this Sentinel has no working connection to the master, or nil. It keeps a master
+// that is not SDOWN yet from being reported as ready, and its replicas from being blamed for their broken links.
 func (c *Core) unreachableReason(m *master) refusal.Reason {
 	i := m.announcedInstance()
 	e := c.connectionError(i)

@@ -61,7 +61,7 @@ func (c *Core) replicaVerdicts(m *master) []status.Standing {
 	return ranking.Standings()
 }
 
-// ranking gathers the outcome of the selection among m's replicas.
+// ranking gathers which of m's replicas a failover would select now, and why, so that an operator can be shown the reasons.
 func (c *Core) ranking(m *master) diagnose.Ranking {
 	d := c.decision(m)
 	ranking := diagnose.Ranking{Replicas: make([]diagnose.RankedReplica, len(m.replicas)), Selected: -1, Basis: d.Basis}

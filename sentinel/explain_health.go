@@ -70,7 +70,8 @@ func (c *Core) tlsFailures(m *master) (failures []diagnose.TLSFailure) {
 	return failures
 }
 
-// downCause describes why m is SDOWN.
+// downCause describes why m is SDOWN, for operators. A master that replies can be SDOWN too: for example, it is a linked seed
+// (see impairment), has restarted in synchronous mode, or is unfit because it has lost its data or its role in a restart.
 func (c *Core) downCause(m *master) string {
 	d := diagnose.DownMaster{
 		Silence: m.link.silence(c), DownAfter: m.downAfter, NeverReplied: m.link.pings.NeverReplied(),

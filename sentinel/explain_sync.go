@@ -9,7 +9,8 @@ import (
 	"gosentinel/sentinel/status"
 )
 
-// This file gathers the facts with which verdicts, explanations, findings and dry runs present synchronous mode.
+// This file gathers the facts with which verdicts, explanations, findings and dry runs present synchronous mode. In that mode,
+// proxies acknowledge a write only when k of the member replicas have it. A finding is a problem that operators are shown.
 //
 // Rule: O-120, O-121.
 
@@ -17,7 +18,7 @@ import (
 // failover or change of members passes through those states.
 const syncStuckAfter = 3 * time.Second
 
-// isSyncImpaired reports whether proxies accept no writes for m.
+// isSyncImpaired reports whether proxies accept no writes for m: the mode is not active, or the servers refuse their logins.
 func (c *Core) isSyncImpaired(m *master) bool {
 	return m.wantsSync() && diagnose.IsSyncImpaired(c.syncReport(m), m.fleet.AllRefuse(c.now.Mono))
 }
@@ -54,7 +55,8 @@ func (c *Core) noteSyncImpairment(m *master) {
 	}
 }
 
-// addSyncFindings adds the findings about m's synchronous group to found.
+// addSyncFindings adds the findings about m's synchronous group to found. Without a spare, the loss of one more member stops
+// writes. A rejecting replica has refused a replicated command, so its data may differ from the master's until a full sync.
 func (c *Core) addSyncFindings(m *master, found *diagnose.List) {
 	s := c.syncReport(m)
 	if s == nil {
@@ -79,12 +81,12 @@ func (c *Core) addSyncFindings(m *master, found *diagnose.List) {
 			g.Advice = c.adviceGroup(m)
 		}
 	}
-	// The complaint is logged again every problems.RepeatAfter for as long as the proxy requests leases.
+	// A proxy that is too old for the mode is logged again every problems.RepeatAfter for as long as it requests leases.
 	g.HasOldProxy = m.link.openProblems.LoggedWithin(c.now.Mono, problems.RepeatAfter+findingsPeriod, problems.OldProxy, m.name)
 	g.Find(found)
 }
 
-// syncDryRunLines returns the lines of a dry run that concern the mode.
+// syncDryRunLines returns the lines that concern the mode in the reply to SENTINEL FAILOVER DRYRUN, which previews a failover.
 func (c *Core) syncDryRunLines(d *decision) []string {
 	s := c.syncReport(d.m)
 	if s == nil {

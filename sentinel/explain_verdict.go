@@ -64,7 +64,8 @@ func (c *Core) activity(m *master) diagnose.Activity {
 	return a
 }
 
-// outageFacts gathers what can keep this Sentinel from starting an election while m is ODOWN.
+// outageFacts gathers what can keep this Sentinel from starting an election while m is ODOWN, so that the verdict can name
+// it. Ranks is the number of turns that it leaves to peers. After a vote for a peer, it also waits for the lock to end.
 func (c *Core) outageFacts(m *master) *diagnose.Outage {
 	now := c.now.Mono
 	o := &diagnose.Outage{
@@ -82,7 +83,7 @@ func (c *Core) outageFacts(m *master) *diagnose.Outage {
 	return o
 }
 
-// noCandidate returns the reason why no server of m can be promoted, or nil if one can.
+// noCandidate returns the reason why no server of m can be promoted, or nil if one can, or may once pending INFO arrives.
 func (c *Core) noCandidate(m *master) *diagnose.NoCandidate {
 	switch {
 	case c.electionMaySucceed(m):
@@ -95,7 +96,7 @@ func (c *Core) noCandidate(m *master) *diagnose.NoCandidate {
 	return &diagnose.NoCandidate{Detail: c.rejectionSummary(m)}
 }
 
-// electionStart returns when this Sentinel starts its next election for m.
+// electionStart returns when this Sentinel starts its next election for m. IsBlocked means that no time is planned (farAway).
 func (c *Core) electionStart(m *master) diagnose.ElectionStart {
 	at := m.election.startAt // the delay of a rank may have been added to farAway
 	return diagnose.ElectionStart{IsBlocked: at >= farAway, In: max(at, c.now.Mono) - c.now.Mono}

@@ -21,7 +21,8 @@ import (
 )
 
 // This file moves the master back to a preferred server, with the coordinated failover that an operator
-// would request. The Sentinels read each other's state from SENTINEL MASTER; see peermsg.Failback.
+// would request. The Sentinels read each other's state from SENTINEL MASTER; see peermsg.Failback. A replica outranks the
+// master by its candidate setting, replica-priority or zone. A hold keeps a failback from undoing an operator's switchover.
 //
 // Rule: G-99.
 
@@ -78,7 +79,7 @@ func (c *Core) failbackRank(m *master) (rank int) {
 	return rank
 }
 
-// trackReadiness records since when r has been a fit failback target without interruption.
+// trackReadiness records since when r has been a fit failback target without interruption, which must last for failback-after.
 func (c *Core) trackReadiness(r *replica) {
 	by, isCertain := c.outranksMaster(r)
 	isReady := by != replication.NoCriterion && isCertain && c.isSwitchoverCandidate(r) && c.isFitForMove(r)
@@ -87,7 +88,8 @@ func (c *Core) trackReadiness(r *replica) {
 	}
 }
 
-// hasBetterServer reports whether any replica outranks the master, even one that is down.
+// hasBetterServer reports whether any replica outranks the master, even one that is down. A preferred server that keeps
+// failing must not reset the count of attempts, which lengthens the wait before each failback.
 func (c *Core) hasBetterServer(m *master) bool {
 	return slices.ContainsFunc(m.replicas, func(r *replica) bool {
 		by, _ := c.outranksMaster(r)
@@ -110,7 +112,7 @@ func (c *Core) failbackTarget(m *master) *replica {
 	return cmp.Or(unhindered, best)
 }
 
-// isNewerThanAnother reports whether a server of the group could not replicate from r.
+// isNewerThanAnother reports whether r's version is too new for a server of the group to replicate from it after a failback.
 func (r *replica) isNewerThanAnother() (isNewer bool) {
 	r.of.eachServer(func(i *instance) { isNewer = isNewer || !i.process.Version.CanFollow(r.process.Version) })
 	return isNewer
@@ -257,7 +259,8 @@ func (t printer) failback(m *master) {
 	}
 }
 
-// cannotRank reports whether this Sentinel cannot compare some replica with the master, whose priority is unknown.
+// cannotRank reports whether this Sentinel cannot compare some replica with the master, whose priority is unknown. It then
+// reports an unknown target, which peers count as agreement, so that it does not block their failback.
 func (c *Core) cannotRank(m *master) bool {
 	return slices.ContainsFunc(m.replicas, func(r *replica) bool {
 		_, isCertain := c.outranksMaster(r)
@@ -277,7 +280,8 @@ func (c *Core) requestMasterPriority(m *master) {
 	c.sendNow(cn, pending{kind: sendPriorityQuery, inst: &m.instance}, []string{m.commandName("CONFIG"), "GET", "replica-priority"})
 }
 
-// handlePriorityReply records the master's replica-priority from the reply to CONFIG GET.
+// handlePriorityReply records the master's replica-priority from the reply to CONFIG GET. It ignores the temporary values that
+// a supervisor sets while its server starts or stops, because they are not the operator's preference.
 func (c *Core) handlePriorityReply(l *link, m *master, v resp.Value) {
 	priority, err := strconv.Atoi(reply.FieldsOf(v.Unfold())["replica-priority"])
 	// After a switch, the link belongs to the former master.
@@ -301,6 +305,7 @@ func (e explainer) failback() []status.Reason {
 	return []status.Reason{progress.Reason()}
 }
 
+// whyNoFailbackTarget names a replica that outranks the master but is not ready, or that cannot be compared with it, if any.
 func (c *Core) whyNoFailbackTarget(m *master) failovertext.NoFailbackTarget {
 	for _, r := range m.replicas {
 		if by, isCertain := c.outranksMaster(r); !isCertain || by != replication.NoCriterion {
@@ -310,7 +315,8 @@ func (c *Core) whyNoFailbackTarget(m *master) failovertext.NoFailbackTarget {
 	return failovertext.NoFailbackTarget{}
 }
 
-// mayFailBack reports whether an interruption of i's replication would postpone a failback.
+// mayFailBack reports whether i is a ready failback target. It is then polled every second, because an interruption of its
+// replication must be noticed and postpone the failback.
 func (i *instance) mayFailBack() bool {
 	return i.of.options.FailbackAfter > 0 && i.replica != nil && i.replica.readiness.IsReady()
 }

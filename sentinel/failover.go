@@ -124,7 +124,9 @@ func (c *Core) stepFailover(m *master) {
 	}
 }
 
-// stepSelection runs the selection that fits the mode and the kind of attempt. An empty case waits.
+// stepSelection runs the selection that fits the mode and the kind of attempt. An empty case waits. A cut-over (the operator's
+// promotion at the end of a migration) and a successor (the result of a switchover that this Sentinel did not lead) are
+// masters already, so they are adopted. The catch-up lets a manual failover's candidate receive the proxies' last writes.
 func (c *Core) stepSelection(m *master) {
 	f := &m.failover
 	for _, r := range m.replicas {
@@ -227,7 +229,8 @@ func (c *Core) checkLeadership(m *master) promotion.Leadership {
 	}.Check()
 }
 
-// leadershipEnd is when a leader without fresh votes must abort.
+// leadershipEnd is when a leader without fresh (recently renewed) votes must abort. A vote normally keeps its voter from
+// electing another leader for at most Limit, which is half the election timeout.
 func (c *Core) leadershipEnd(m *master) time.Duration {
 	return m.ballot.CastAt() + m.timing(c).Limit() + 1
 }
@@ -381,7 +384,7 @@ func (c *Core) sendPromotion(m *master) {
 	c.event(event.FailoverStateWaitPromotion, &r.instance, "")
 }
 
-// considerPromotion checks an INFO reply of r, requested at replyRequestedAt, for the outcome of its promotion. Only INFO that
+// considerPromotion checks an INFO reply of r, requested at askedAt, for the outcome of its promotion. Only INFO that
 // was requested after the promotion counts. The master role confirms it, whatever the reply to SLAVEOF was. The
 // replica role means failure only after a refusal; otherwise watchPromotion decides how long to wait.
 //

@@ -41,7 +41,8 @@ func (c *Core) listAndAwaitBlockedClients(m *master) bool {
 	return !b.IsDecided
 }
 
-// clientListReply selects the clients to disconnect from m's reply to CLIENT LIST.
+// clientListReply selects the clients to disconnect from m's reply to CLIENT LIST. The master searches all its clients for
+// each ID, so too many IDs would outlast the 2 s pause of its writers.
 func (c *Core) clientListReply(m *master, v resp.Value) {
 	h := &m.failover.switchover
 	if !m.failover.awaitsSwitchover() || h.Blocked.ListedOn == 0 {

@@ -24,7 +24,7 @@ func (f *failover) needsReplyFrom(r *replica) bool {
 	return r.infoAt < f.stateSince && !r.infoError
 }
 
-// queryCandidate suspends the selection until r replies.
+// queryCandidate suspends the selection until r replies, and requests INFO unless this selection has already done so.
 func (c *Core) queryCandidate(m *master, r *replica) {
 	m.failover.awaited = r
 	if r.infoQueriedAt < m.failover.stateSince {
@@ -54,7 +54,7 @@ func (c *Core) awaitCandidate(m *master) bool {
 		return true
 	}
 	f.awaited = nil
-	// After a long wait, what the leader knows about the master and the other replicas is outdated.
+	// After a long wait (over 500 ms), what the leader knows about the master and the other replicas is outdated.
 	if c.now.Mono-f.stateSince > replyWait {
 		c.restartSelection(m)
 	}
@@ -78,7 +78,7 @@ func (c *Core) mayStillReply(m *master, r *replica) bool {
 }
 
 // withdrawPromotions resets each connection on which a promotion has had no reply. That discards a command
-// which the network has not delivered yet.
+// which the network has not delivered yet, and which would create a second master now that the old one has recovered.
 func (c *Core) withdrawPromotions(m *master) {
 	isPromotion := func(p pending) bool { return p.kind == sendOrder && p.order.promotes() }
 	for _, r := range m.replicas {

@@ -110,7 +110,8 @@ func (m *master) whyCannotCatchUp(r *replica) refusal.Excuse {
 	return refusal.NoExcuse
 }
 
-// anyCaughtUp reports whether an eligible replica has reached the target.
+// anyCaughtUp reports whether an eligible replica has reached the target offset. If the master can no longer supply the
+// missing writes, such a replica is promoted instead of the lagging candidate.
 func (c *Core) anyCaughtUp(m *master) bool {
 	d := c.decision(m)
 	for k, r := range m.replicas {
@@ -121,13 +122,14 @@ func (c *Core) anyCaughtUp(m *master) bool {
 	return false
 }
 
-// shortfall returns what r lacks of m's writes.
+// shortfall returns how many bytes r lacks of the target offset, for the log. They are unknown if m has not reported it.
 func (m *master) shortfall(r *replica) failovertext.Shortfall {
 	target := m.failover.catchUp.Target
 	return failovertext.Shortfall{Master: m.name, Replica: r.name, IsKnown: target.Known(), Bytes: target.Missing(&r.info)}
 }
 
-// logShortfall warns that r is promoted although it has not caught up.
+// logShortfall warns that r is promoted although it has not caught up, so acknowledged writes may be lost. Excuse is the
+// reason: the master is down or has restarted, or the operator has used FORCE.
 //
 // Rule: G-28, G-29.
 func (c *Core) logShortfall(m *master, r *replica) {

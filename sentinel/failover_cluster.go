@@ -38,7 +38,8 @@ func (m *master) belongsToCluster() bool {
 	return nodes
 }
 
-// isMonitorOnly reports whether m is a cluster node that the Sentinels never fail over automatically.
+// isMonitorOnly reports whether m is a cluster node that the Sentinels never fail over automatically. m.shard is set if its
+// whole cluster is monitored. The Sentinels may then promote a node with CLUSTER FAILOVER, unless the level is watch.
 //
 // Rule: CL-25, CL-31.
 func (m *master) isMonitorOnly() bool {

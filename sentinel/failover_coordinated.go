@@ -58,8 +58,8 @@ func (c *Core) sendFailover(m *master) {
 	}
 }
 
-// sendRoleChange disconnects the blocked clients of m, sends the command that ends its role, and polls
-// both servers for the result.
+// sendRoleChange disconnects the blocked clients of m, sends the command that ends its role, and polls both servers for the
+// result. Those clients would otherwise get -UNBLOCKED. The commands share a packet, so that none can block again in between.
 func (c *Core) sendRoleChange(m *master, step switchover.Step, cmd ...string) {
 	f := &m.failover
 	c.assertLeadership(&f.promoted.instance)
@@ -81,7 +81,7 @@ func (c *Core) requestReplicaAck(r *replica) {
 }
 
 // releaseSwitchover releases what a coordinated failover holds: the connection for acknowledgement requests, and the pause on the
-// master.
+// master. It runs however the attempt ends, so that writers need not wait for the pause to expire.
 func (c *Core) releaseSwitchover(m *master) {
 	h := &m.failover.switchover
 	if h.AckLink != 0 {
@@ -95,7 +95,7 @@ func (c *Core) releaseSwitchover(m *master) {
 }
 
 // handleSwitchoverReply handles the reply of m to the command of the current step. A refused pause only causes a warning,
-// because no write depends on it. Any other error aborts the switchover.
+// because FAILOVER pauses writes itself, so none is lost. Any other error aborts the switchover.
 //
 // Rule: G-20, G-24.
 func (c *Core) handleSwitchoverReply(m *master, v resp.Value) {
@@ -118,7 +118,7 @@ func (c *Core) handleSwitchoverReply(m *master, v resp.Value) {
 	}
 }
 
-// applyInfoToSwitchover handles an INFO reply of m that was requested at replyRequestedAt. During a switchover, it records the offset
+// applyInfoToSwitchover handles an INFO reply of m that was requested at askedAt. During a switchover, it records the offset
 // that the target must reach, or detects that FAILOVER has timed out. After an aborted one, it repeats FAILOVER ABORT
 // until m reports no FAILOVER, because the writers of m stay paused until then.
 //
@@ -162,7 +162,7 @@ func (c *Core) persistSwitchover(m *master) {
 
 const textNotCaughtUp = "the replica did not catch up in time"
 
-// switchoverDeadline is when the current step times out.
+// switchoverDeadline is when the current step times out: the request's TIMEOUT, plus time for the leader to see the result.
 func (f *failover) switchoverDeadline() time.Duration {
 	return f.switchover.Deadline(f.manualOptions.timeout, f.sentAt)
 }
@@ -196,7 +196,8 @@ func (c *Core) stepSwitchover(m *master) {
 	}
 }
 
-// continueSwitchover renews the pause and sends the next command of a switchover that has not timed out.
+// continueSwitchover renews the pause and sends the next command of a switchover that has not timed out. Instead of FAILOVER,
+// switchRoles uses SLAVEOF on Redis 6.2, whose FAILOVER ends the pause, and when the master may fail to resolve its replica.
 //
 // Rule: G-17, G-24, G-36, G-38.
 func (c *Core) continueSwitchover(m *master) {
@@ -220,7 +221,7 @@ func (c *Core) continueSwitchover(m *master) {
 	}
 }
 
-// switchoverDue is when stepSwitchover has work to do without an input.
+// switchoverDue is when stepSwitchover has work to do without an input. Once the target is a master, only INFO is awaited.
 func (c *Core) switchoverDue(m *master) time.Duration {
 	f := &m.failover
 	if f.promoted.role == replication.Master {
