@@ -106,7 +106,7 @@ func (r *replica) followsDeadIP() bool {
 		return false
 	}
 	// Both ends can report a link to a withdrawn IP as up until repl-timeout.
-	if r.followsFormerIP() && m.confirmsReplica(r) {
+	if r.followsFormerIP() && m.confirmsReplica(r) { // m still lists r
 		return true
 	}
 	return !in.LinkUp && !in.Syncing
@@ -137,7 +137,7 @@ func (c *Core) needsMasterIP(m *master, r *replica) bool {
 
 // considerFollowingByIP points r to its master's IP, so that replication survives a DNS outage. That applies if r
 // follows the name, as after FAILOVER or a SLAVEOF from a Sentinel that knew no IP, or an IP that it cannot reach. It
-// runs after each INFO reply of r.
+// runs after each INFO reply of r. SLAVEOF could undo a promotion, so ensureSafeToRedial requires a majority to confirm m.
 func (c *Core) considerFollowingByIP(m *master, r *replica) {
 	if m.boundName == nil || !m.mayFollowIPs() {
 		return

@@ -51,7 +51,7 @@ func (c *Core) watchName(l *link) {
 
 // recheckName resolves the name of a replica once per outage or failover. It is called
 // with each INFO, so the lookup runs in parallel with the INFO requests that selection waits for. In a switchover it also
-// resolves the master's name, to show whether DNS works.
+// resolves the master's name, to show whether DNS works. freshSince is usually the start of m's SDOWN, or of a manual failover.
 //
 // Rule: B-1126.
 func (c *Core) recheckName(r *replica) {
@@ -129,7 +129,7 @@ func (c *Core) followName(i *instance, n *names.Entry[nameUsers], ips []string) 
 }
 
 // renamedTo reports whether m's host name has moved to a replica, and r is the process that
-// was the master under it. That process has every write, so it stays the master.
+// was the master under it. That process has every write, so it stays the master. setIP saves its run ID in formerMaster.
 //
 // Rule: B-1127.
 func (m *master) renamedTo(r *replica) bool {

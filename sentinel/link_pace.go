@@ -35,7 +35,7 @@ func (l *link) batchWindow(c *Core) time.Duration { return l.pingPeriod(c) / 2 }
 // share a packet with a PING. If one of them is due now and the PING is due soon, it sends that PING early.
 func (c *Core) sendAheadUntil(i *instance) time.Duration {
 	l, now := i.link, c.now.Mono
-	if !l.hasPubSub {
+	if !l.hasPubSub { // links to peers and to most cluster nodes are not batched
 		return now
 	}
 	soon := now + l.batchWindow(c)

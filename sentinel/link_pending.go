@@ -181,8 +181,8 @@ func (c *Core) handleAnswer(in *Answer) {
 			c.touch(&i.of.node) // queries that the full link held back can be sent now
 		}
 	}
-	c.logReplyProblems(cn, p.kind, &in.Value)
-	c.recordReply(cn, p.kind, &in.Value)
+	c.logReplyProblems(cn, p.kind, &in.Value) // logs an error reply, or that earlier errors have ended
+	c.recordReply(cn, p.kind, &in.Value)      // keeps, for status reports, an error that makes the instance count as down
 	c.dispatch(cn.link, p, in.Value)
 }
 

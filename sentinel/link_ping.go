@@ -92,7 +92,7 @@ func (c *Core) ping(l *link) {
 		l.pings.LastSent = c.now.Mono
 		return
 	}
-	c.retryAuth(l)
+	c.retryAuth(l) // during a password rotation, the other side may accept a rejected password by now
 	l.pings.RecordSent(c.now.Mono, c.totalStallTime)
 	l.cmd.pending.Push(pending{tag: makeTag(l.cmd.id, pingNumber), kind: sendPing, inst: l.users[0], sentAt: c.now.Mono})
 	c.emitNow(l.pingSend())

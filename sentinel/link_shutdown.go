@@ -60,7 +60,7 @@ func (m *master) hasFinishedStreamingTo(r *replica) bool {
 }
 
 // hasFinalStream reports whether r's master is shutting down, and r reports all that it has written.
-// Such a master sends nothing more, so the silence of r's link is no sign of a loss.
+// Such a master sends nothing more, so the silence of r's link is no sign of a loss in the estimate of lost writes.
 func (r *replica) hasFinalStream() bool {
 	m := r.of
 	return m.link.shutdown.Active() && r.info.ReplID == m.info.ReplID && r.info.Offset >= m.info.MasterOffset

@@ -110,7 +110,7 @@ func (c *Core) checkHost(l *link) {
 // handleAcks adds the kernel's TCP state to the evidence, and acts if the master's host now counts as lost. Without
 // unacknowledged data or a pending PING, the evidence is discarded.
 func (c *Core) handleAcks(in Acks) {
-	c.lacksAcks = in.Unavailable
+	c.lacksAcks = in.Unavailable // for the finding that unreachable-after cannot work on this system
 	cn := c.conns[in.Link]
 	if cn == nil {
 		return

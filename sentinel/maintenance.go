@@ -28,7 +28,7 @@ import (
 // inMaintenance reports whether automatic failover of m is suspended on this Sentinel.
 func (c *Core) inMaintenance(m *master) bool { return c.now.Mono < m.maintenanceUntil }
 
-// maintenanceLeft returns how long maintenance lasts, and whether peers could fail over despite it.
+// maintenanceLeft explains why no failover starts: how long maintenance lasts, and whether peers could fail over despite it.
 func (c *Core) maintenanceLeft(m *master) refusal.Maintenance {
 	return refusal.Maintenance{Left: m.maintenanceUntil - c.now.Mono, IsEffective: c.maintenanceEffective(m), Outside: c.outsideMaintenance(m), Voters: m.voters()}
 }
@@ -80,7 +80,7 @@ func (c *Core) trackMaintenance(p *peer) *delivery {
 }
 
 // ownsMaintenanceState reports whether m represents its maintenance state: all shards of a cluster
-// share that of the first.
+// share that of the first. Operator commands for several masters and periodic resends skip the other shards.
 func (m *master) ownsMaintenanceState() bool { return m.shard == nil || m == m.shard.of.shards[0] }
 
 // maintenanceCommand handles SENTINEL MAINTENANCE, from an operator or a peer.
@@ -172,7 +172,7 @@ func (c *Core) setMaintenance(m *master, state conf.Maintenance, duration time.D
 	switch {
 	case duration > 0:
 		if !was {
-			c.distrustRestartsSince(m, state.Stamp)
+			c.distrustRestartsSince(m, state.Stamp) // the state may have arrived late, after a restart that no failover protected
 		}
 		c.logLine(event.LevelWarning, "Maintenance of '"+m.clusterOrMasterName()+"' started for "+strconv.FormatInt(int64(duration/time.Second), 10)+" s by Sentinel "+diagnose.ShortID(state.By))
 	case was:

@@ -36,7 +36,7 @@ func (i *instance) restartedUnassigned() bool {
 		return false
 	case i.replica == nil:
 		return i.process.Unchecked
-	case i.replica.followedAs == i.runID:
+	case i.replica.followedAs == i.runID: // this same process has followed the master, so it has had a role
 		return false
 	}
 	// The former master of a synchronous group has had a link to its supervisor (M-25).
@@ -44,6 +44,7 @@ func (i *instance) restartedUnassigned() bool {
 }
 
 // lostItsMaster reports whether a restart, a failover or the master's new IP, and not an operator, explains that r is stray.
+// r has missed a failover if it follows a former master and has never been seen to follow this one (joinedAt).
 func (r *replica) lostItsMaster() bool {
 	missedFailover := r.role == replication.Replica && r.joinedAt == never && slices.ContainsFunc(r.of.formerAddrs, r.followsAddr)
 	return r.restartedUnassigned() || missedFailover || r.role == replication.Replica && r.followsFormerIP()
@@ -131,13 +132,14 @@ func (c *Core) rejoinObstacle(m *master, d *decision) bestcopy.Obstacle {
 }
 
 // hasGroupID reports whether m has the group's latest replication ID. The synchronous record counts too, because it is
-// saved before the history.
+// saved before the history. A master that restarts without that ID may hold a backup, which a failover would overwrite.
 func (m *master) hasGroupID() bool {
 	return m.copies.history.Recent(m.info.ReplID) || m.synchronous() && m.info.ReplID == m.sync.record.ReplID
 }
 
 // supersededReplicas returns the rows, as in reportedServers, of the replicas whose data need not be compared. They
-// have an older replication ID, and no acknowledged write that the members with the record's ID lack.
+// have an older replication ID, and no acknowledged write that the members with the record's ID lack. Inherited is
+// the position that the record's master took over at its promotion, which includes every write acknowledged before.
 func (m *master) supersededReplicas() (rows []int) {
 	record := &m.sync.record
 	if !m.synchronous() || bestcopy.OffsetIn(record.ReplID, &m.info) < record.Inherited.Offset {

@@ -204,33 +204,33 @@ type masterNode struct {
 // unreliable, so it only updates state, and neither starts nor advances a failover.
 func (w *masterNode) act(c *Core) {
 	m := w.m
-	m.raiseVoterCount()
+	m.raiseVoterCount() // peers that are forgotten during an attempt must not lower its majority
 	if m.leases != nil {
 		c.touch(m.leases) // the steps below can change whether leases are renewed
 	}
 	if !c.tilt {
-		c.reviewCopies(m)
+		c.reviewCopies(m) // compares the servers' data: marks an unfit master down, and protects the best copy
 	}
 	// Evaluate ODOWN first, because it decides whether an election may start.
 	c.updateODown(m)
-	c.updateShardHold(m)
+	c.updateShardHold(m) // records what later decisions need about a failed cluster shard
 	c.expireMaintenance(m)
-	c.resolveSettingNames(m)
+	c.resolveSettingNames(m) // refreshes the IPs of the host names in the candidate and zone settings
 	if c.tilt {
 		return
 	}
 	// This precedes the election, so that one can start in the same step in which discovery completes.
 	c.updateDiscovery(m)
-	c.applyDeclared(m)
-	c.stepDiskSwitchover(m)
-	c.stepFailback(m)
-	c.stepSync(m)
+	c.applyDeclared(m)      // adds and removes instances to match the configured lists and counts
+	c.stepDiskSwitchover(m) // moves the master role away from a stalled disk
+	c.stepFailback(m)       // moves it to a preferred server after failback-after
+	c.stepSync(m)           // maintains synchronous mode
 	c.stepElection(m)
 	c.stepFailover(m)
 	// This follows the election, so that a new candidate requests votes in the same step (E-15).
 	c.queryPeers(m)
-	c.reportAbandoned(m)
-	c.stepResendsAndFindings(m)
+	c.reportAbandoned(m)        // closes the report of a vote that has had no outcome
+	c.stepResendsAndFindings(m) // periodically resends unacknowledged commands to peers, and logs changed findings
 }
 
 // due returns when act must run next if no input arrives. During TILT, only the end of maintenance sets a deadline.

@@ -80,10 +80,10 @@ func (c *Core) loadMaster(f *conf.Master, sh *shard) error {
 	}
 	m := c.addMaster(f.Name, addr, f.Options.Clone(), sh)
 	c.loadEpochs(m, f)
-	m.loadSeed(f)
+	m.loadSeed(f) // whether the address is only configured, and not yet confirmed by the group
 	c.resumeMaintenance(m)
-	c.loadHistory(m)
-	c.loadLostWrites(m)
+	c.loadHistory(m)    // the evidence about the group's data
+	c.loadLostWrites(m) // the record of the writes that a failover has lost
 	for _, r := range f.Replicas {
 		addr, ok := c.addressOrLookup(r.Host, r.Port)
 		if !ok {
@@ -93,8 +93,8 @@ func (c *Core) loadMaster(f *conf.Master, sh *shard) error {
 			c.newReplica(m, addr)
 		}
 	}
-	c.loadFormerMasters(m)
-	c.loadAdoptedFrom(m)
+	c.loadFormerMasters(m) // monitored, but marked as unrelated so that they are not reconfigured
+	c.loadAdoptedFrom(m)   // the configured server whose source was adopted as the master, in a migration
 	for _, p := range f.Sentinels {
 		addr, ok := c.addressOrLookup(p.Addr.Host, p.Addr.Port)
 		if !ok {
@@ -137,7 +137,8 @@ func (c *Core) replicaName(a replication.Addr) string {
 }
 
 // newPeer adds a Sentinel to m. It shares the link that other masters already have to that Sentinel. The caller must
-// check that the peer is new, and publish the event.
+// check that the peer is new, and publish the event. If SENTINEL MYID on that link has returned runID or an error, the
+// peer is established from the start: it stays a voter even if a later reply has another run ID.
 //
 // Rule: B-121.
 func (c *Core) newPeer(m *master, addr replication.Addr, runID string) *peer {
@@ -187,8 +188,8 @@ func (c *Core) removeMaster(m *master) {
 	if m.leases != nil {
 		c.touch(m.leases)
 	}
-	c.releaseSwitchover(m)
-	c.reattachBeforeForgetting(m)
+	c.releaseSwitchover(m)        // unpauses the master's writers
+	c.reattachBeforeForgetting(m) // no Sentinel would rediscover a replica that this one has left detached
 	m.eachInstance(c.stopMonitoring)
 	c.unschedule(&m.node)
 	c.byAddr.Remove(m, m.addr)
@@ -208,8 +209,8 @@ func (c *Core) resetMaster(m *master) {
 	if m.failover.state >= stateReconfSlaves {
 		c.endFailover(m, false)
 	}
-	c.reattachBeforeForgetting(m)
-	m.forgotten = append(m.forgotten, m.replicaAddresses()...)
+	c.reattachBeforeForgetting(m)                              // the master does not list a detached replica
+	m.forgotten = append(m.forgotten, m.replicaAddresses()...) // restored if the master fails before it lists them again
 	for _, r := range m.replicas {
 		c.stopMonitoring(&r.instance)
 	}
@@ -315,7 +316,7 @@ func (c *Core) withdrawShardName(m *master) {
 // assignShardName completes the renaming of a shard, and announces the new name to clients and peers.
 func (c *Core) assignShardName(m *master, name string) {
 	m.name = name
-	c.bindLeases(m)
+	c.bindLeases(m) // proxies with a lease under the new name may still be writing
 	c.byName[name] = m
 	c.publishView(m)
 	c.announceMonitor(m)

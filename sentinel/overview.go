@@ -58,6 +58,7 @@ func (c *Core) overview(m *master) status.Overview {
 	if m.shard != nil {
 		o.Cluster = m.clusterOrMasterName()
 	}
+	// The readiness probe needs to know which peers accept this Sentinel's credentials, and which count it as a voter.
 	o.PeersRejecting, o.PeersAwaited = c.credentialAcceptance(m)
 	o.Recognition = m.recognition()
 	o.Sync = c.syncReport(m)
@@ -69,7 +70,7 @@ func (c *Core) overview(m *master) status.Overview {
 	if verdict == status.VerdictNotReady {
 		o.NotReadyReason = c.notReadyReason(m)
 	}
-	d := c.decision(m)
+	d := c.decision(m) // shows which replicas could be promoted now; LagBytes is the largest lag among those
 	for k, r := range m.replicas {
 		if r.isAnnounced() && !r.sdown {
 			o.OKReplicas++
@@ -150,7 +151,7 @@ func (c *Core) Detail(name string) (status.Detail, bool) {
 	if m.shard == nil {
 		d.Options[conf.SyncReplicasOption] = itoa(m.options.SyncReplicas)
 	}
-	standings := c.replicaVerdicts(m)
+	standings := c.replicaVerdicts(m) // each replica as a candidate for promotion, the selected one first
 	for i := range standings {
 		r := m.replicaNamed(standings[i].Replica)
 		x := status.ReplicaDetail{Standing: standings[i], State: r.stateName(), LinkUp: r.info.LinkUp, Announced: r.isAnnounced(), Addr: r.addr.WithAlias("")}

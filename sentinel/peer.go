@@ -28,7 +28,7 @@ func (c *Core) findOrAddPeer(m *master, h hello.Message, from *instance) *peer {
 	case !ok:
 		return p
 	case p != nil && p.addr.Same(at):
-		p.claim = hello.AddressClaim{}
+		p.claim = hello.AddressClaim{} // a hello with the known address cancels a pending move
 		p.link.moves.RecordCurrent(c.now.Mono)
 		return p
 	case p != nil:

@@ -26,9 +26,9 @@ import (
 //
 // Rule: B-436.
 func (c *Core) removeDuplicates(l *link) {
-	quiet := 2 * c.params.PublishPeriod // a running Sentinel would have sent two hellos
-	isAlive := l.identity.Proof == peermsg.ProofConfirmed || l.seenAt != never
-	isTooEarly := c.tilt || c.now.Mono-l.knownAt < quiet // during TILT, elapsed time is no evidence
+	quiet := 2 * c.params.PublishPeriod                                        // a running Sentinel would have sent two hellos
+	isAlive := l.identity.Proof == peermsg.ProofConfirmed || l.seenAt != never // a hello or MYID reply has shown its run ID
+	isTooEarly := c.tilt || c.now.Mono-l.knownAt < quiet                       // during TILT, elapsed time is no evidence
 	if isAlive || isTooEarly || !c.isOwnAddress(l) {
 		return
 	}
