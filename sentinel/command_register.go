@@ -41,7 +41,7 @@ func (c *Core) registerCommand(in Request) {
 		c.replyError(in.ID, rejected.String())
 		return
 	}
-	c.recordConditions(m, addr, args.RunID, args.Conditions)
+	c.recordConditions(m, addr, args.RunID, args.Conditions) // what the supervisor reports, such as a requested stop
 	role, reason := c.registerServer(m, addr, args.RunID)
 	reply := c.groupRegistration(m)
 	reply.Role, reply.Reason, reply.Reliance = role, refusal.Text(reason), c.reliance(m, addr, args.RunID)
@@ -59,14 +59,14 @@ func (c *Core) groupRegistration(m *master) replies.Registration {
 		SyncReplicas: m.sync.record.Replicas, IsFailingOver: m.failover.state != stateNone,
 	}
 	for _, p := range m.peers {
-		if p.proven() {
+		if p.proven() { // it is up and has confirmed its run ID
 			reply.Peers = append(reply.Peers, c.replicaName(p.addr))
 		}
 	}
 	if m.final.RunID == m.runID { // the final offset of an earlier process means nothing for this one
 		reply.FinalOffset = m.final.Offset
 	}
-	reply.NewestRevision, _ = c.newestRevision(m)
+	reply.NewestRevision, _ = c.newestRevision(m) // of the configuration files; a server with a lower one missed a rollout
 	if memory := m.announcedInstance().resources(); memory != nil {
 		reply.MasterLimit = memory.MaxMemoryBytes
 	}
@@ -104,7 +104,8 @@ func (c *Core) nodeStanding(m *master, addr replication.Addr) membership.Standin
 }
 
 // reliance returns how much the group depends on the server at addr. Its supervisor uses that to decide whether the
-// server may stop, and whether damaged files may be set aside.
+// server may stop, and whether damaged files may be set aside. Of the other replicas, one Confirms if it is a member
+// that is up to date, and is Rewriting if it is up to date but still replacing outdated files, which a stop may wait for.
 //
 // Rule: M-17.
 func (c *Core) reliance(m *master, addr replication.Addr, runID string) membership.Reliance {
@@ -191,7 +192,7 @@ func (c *Core) admitApplicant(m *master, addr replication.Addr, runID string) re
 		return refusal.PendingRegistered
 	}
 	if c.now.Mono > query.sentAt+applicantTTL {
-		c.renewLookup(addr.Host)
+		c.renewLookup(addr.Host) // the refusal has expired: check again, at the name's next IP
 		m.applicants[k] = c.probeUnmonitored(m, c.names.Rotate(addr, query.round+1), query.round+1)
 	}
 	return reason

@@ -100,6 +100,7 @@ func (i *instance) infoAge(now time.Duration) int64 {
 	return ms(now - i.infoAt)
 }
 
+// master writes m's row: Redis Sentinel's fields, then its supervisor's journal summary and the failback state that peers read.
 func (t printer) master(m *master) {
 	row := replies.Master{
 		Server: t.serverFields(&m.instance), ConfigEpoch: m.configEpoch, Options: &m.options,
@@ -114,17 +115,17 @@ func (t printer) master(m *master) {
 func (t printer) replica(r *replica) {
 	row := replies.Replica{Server: t.serverFields(&r.instance), Info: &r.info}
 	row.StartRow(t.Table)
-	t.journalField(&r.instance)
+	t.journalField(&r.instance) // a gosentinel field: the journal summary that r's supervisor has reported
 	t.EndRow()
 }
 
 func (t printer) peer(p *peer) {
 	row := replies.Peer{Instance: t.commonFields(&p.instance), SinceHello: t.at - p.helloReceivedAt}
-	row.Leader, row.LeaderEpoch = p.opinion.ReportedVote(t.at, t.c.params.AskPeriod)
+	row.Leader, row.LeaderEpoch = p.opinion.ReportedVote(t.at, t.c.params.AskPeriod) // only the epoch once p's reply has expired
 	row.WriteRow(t.Table)
 }
 
-// flags gathers the state of i that the field flags shows.
+// flags gathers the state of i that the field flags shows. The Reconf flags track a replica's repointing in a failover.
 func (t printer) flags(i *instance) replies.Flags {
 	f := replies.Flags{Kind: i.kind.String(), IsSDown: i.sdown, IsDisconnected: i.disconnected(), IsKillSent: i.killSent}
 	switch m, r := i.of, i.replica; {

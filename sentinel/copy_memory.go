@@ -76,7 +76,8 @@ type process struct {
 	rejections health.Rejections // while it is the master
 }
 
-// startedUnchecked reports whether i's role and data may come from its start options and files alone.
+// startedUnchecked reports whether i's role and data may come from its start options and files alone. Its master role
+// is then no evidence of a promotion, and its data may be older than the group's.
 func (i *instance) startedUnchecked() bool { return i.process.StartedUnchecked(&i.info) }
 
 // isMasterInRole reports whether i is the configured master, and its latest INFO has the master role.
@@ -109,7 +110,7 @@ func (c *Core) observeProcess(i *instance) {
 		}
 	}
 	if i.isMasterInRole() {
-		m.confirmAddr()
+		m.confirmAddr() // the address no longer rests on the configuration file alone
 	}
 	p.Observe(&sighting)
 	p.fsyncs.Observe(i.infoText, c.now.Mono)
@@ -134,8 +135,8 @@ func (c *Core) observeCopy(i *instance) {
 	c.checkPersistence(i)
 	c.observeGroupData(i)
 	if i.replica != nil {
-		c.observeCopyIntegrity(i.replica)
-		c.observeFormerMaster(i.replica)
+		c.observeCopyIntegrity(i.replica) // in synchronous mode, looks for signs that it lacks commands
+		c.observeFormerMaster(i.replica)  // a former master that returns shows which writes were lost
 	}
 }
 
@@ -143,7 +144,7 @@ func (c *Core) observeCopy(i *instance) {
 // from before it (last) and the first one after it (first), because later writes could hide what the restart has lost.
 func (c *Core) observeMaster(m *master) {
 	memory, in, p := &m.copies, &m.info, &m.process
-	m.link.noteMasterOffset(in.MasterOffset)
+	m.link.noteMasterOffset(in.MasterOffset) // after MISCONF, keeps the offset at which the writes ended
 	if memory.history.Observe(in, p.Origin(in, &memory.history)) {
 		c.historyChanged(m)
 	}
@@ -183,12 +184,12 @@ func (c *Core) observeReplica(r *replica) {
 		Behind:      r.info.ReplID == m.copies.last.ReplID && bestcopy.OffsetIn(r.info.ReplID, &r.info) < m.copies.last.Offset,
 	})
 	r.interruptedAt = farAway
-	r.rememberLag()
+	r.rememberLag() // a replica that was behind at the failure must not pass for current later
 	// The replica may have copied a master that is back without its data. In a restore, the master starts just before it.
 	hasRelinked := r.info.LinkUp && r.record.LinkedSince(c.now.Mono) && (!wasLinked || r.record.SyncedID != synced)
 	hasRestarted := r.process.Unchecked && r.process.SeenAt == c.now.Mono
 	if m.sdown && (hasRelinked || hasRestarted) {
-		c.retryMaster(m)
+		c.retryMaster(m) // reconnects, and briefly postpones the failover
 	}
 	// A master takes a new replication ID when its first replica connects.
 	hasNewID := r.record.SyncedID != synced && r.record.SyncedID != m.info.ReplID
@@ -375,7 +376,8 @@ func (c *Core) observeImport(i *instance) {
 // resetCopies forgets what is known about the group's data, for a RESET.
 func (m *master) resetCopies() { m.copies, m.process.Unchecked = copyMemory{}, false }
 
-// takeProcessOf keeps what is known about the process of the replica that becomes the master.
+// takeProcessOf keeps what is known about the process of the replica that becomes the master. A switch replaces the
+// instances, and the running server would otherwise look like a process that has not been seen before.
 func (m *master) takeProcessOf(r *replica) { m.process = r.process }
 
 // noteServed records a PONG from a master that has loaded its data. The time helps to judge which replicas are current.

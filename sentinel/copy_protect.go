@@ -86,7 +86,7 @@ func (c *Core) mayDetach(i *instance) bool {
 	if i.role != replication.Master {
 		return true
 	}
-	if !c.mayDemote(i) {
+	if !c.mayDemote(i) { // it may be the master that the peers have just promoted
 		return false
 	}
 	if c.now.Mono >= i.link.cmd.upAt+2*c.params.PublishPeriod {
@@ -101,7 +101,8 @@ func (c *Core) mayDetach(i *instance) bool {
 }
 
 // reattachesNow reports whether r was detached during an outage that ended with the same master, so that it is pointed
-// back without the usual wait. For failover-timeout after a failover, parallel-syncs paces it like any other replica.
+// back without the usual wait. For failover-timeout after a failover, parallel-syncs paces it like any other replica,
+// unless it has already followed the new master (joinedAt).
 func (c *Core) reattachesNow(m *master, r *replica) bool {
 	return r.info.Detached() && (r.joinedAt != never || c.now.Mono > m.switched.at+m.failoverTimeout)
 }

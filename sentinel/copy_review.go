@@ -38,7 +38,7 @@ func (c *Core) reviewCopies(m *master) {
 	}
 	d := c.automaticDecision(m)
 	c.recordLoss(m, d)
-	m.noteOutdatedReplicas(d, c.params.PublishPeriod)
+	m.noteOutdatedReplicas(d, c.params.PublishPeriod) // so that promoting one of them is reported as possible lost writes
 	if d.Accept {
 		c.acceptRestart(m)
 	}
@@ -129,7 +129,7 @@ func (c *Core) acceptRestart(m *master) {
 	}
 	memory.history.Accept()
 	memory.last, memory.lossAt = replication.ProcessOf(&m.info), 0
-	c.observeWrites(m)
+	c.observeWrites(m) // reports the writes that the new process lacks
 	c.historyChanged(m)
 }
 
@@ -141,12 +141,12 @@ func (c *Core) logWait(m *master, d *decision) {
 		return
 	}
 	if m.copies.waitLog.Record(&d.Decision, c.now.Mono) {
-		c.logRejections(m, d)
+		c.logRejections(m, d) // why each ineligible replica is not promoted
 		c.logLine(event.LevelWarning, c.selectionText(d).Postponed())
 	}
 }
 
-// waitText says why d is Wait and for how long, or returns "" if no server could be promoted anyway.
+// waitText says, for logs and EXPLAIN, why d is Wait and for how long, or returns "" if no server could be promoted anyway.
 func (c *Core) waitText(d *decision) string {
 	failure := &d.m.link.failure
 	return failovertext.Wait(&d.Decision, failovertext.Master{Name: d.m.name, Error: failure.Text, IsErrorReply: failure.Fault.IsErrorReply()}, c.now.Mono)

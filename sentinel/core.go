@@ -183,7 +183,7 @@ func (c *Core) Step(now Stamp, in Input) []Effect {
 	switch in := in.(type) {
 	case Tick:
 		c.noteTick()
-		c.expireCloneWarning()
+		c.expireCloneWarning() // logs when another Sentinel has stopped using this run ID
 	case LinkUp:
 		c.linkUp(in)
 	case LinkDown:
@@ -212,7 +212,7 @@ func (c *Core) Step(now Stamp, in Input) []Effect {
 		c.certificate = diagnose.Certificate(in)
 		c.shareChangedStatus()
 	case StateUnwritable:
-		c.markChangedAdvisory()
+		c.markChangedAdvisory() // try a write now, so that the fault is not first met in an election
 	case ProxyService:
 		c.noteProxyService(in)
 	case ProxyRejected:

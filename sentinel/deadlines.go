@@ -113,7 +113,7 @@ func (c *Core) runDueNodes() {
 	c.work = c.work[:0]
 	c.acting = false
 	for _, rc := range c.clusters {
-		rc.sweep.EndStep(rc.sweepPeriod())
+		rc.sweep.EndStep(rc.sweepPeriod()) // the next input may outdate the cached decisions on failed shards
 	}
 }
 

@@ -34,7 +34,7 @@ func (c *Core) applyDeclared(m *master) {
 		}
 	}
 	for _, e := range m.options.Peers.Endpoints() {
-		c.resolveDeclared(m, e)
+		c.resolveDeclared(m, e) // peers are discovered by hellos; isUndeclared needs only the address
 	}
 	isSettled := c.isHealthyMaster(m) && m.reportedOnThisConnection() && c.isConfirmedByMajority(m)
 	if isSettled {
@@ -72,7 +72,7 @@ func (c *Core) removeUndeclaredServer(m *master) {
 		switch {
 		case hasLeft && c.isUndeclared(m.options.Servers, r.addr):
 			reason = "it is down and not in the declared list of servers"
-		case !c.mayForgetReplicas(m):
+		case !c.mayForgetReplicas(m): // during maintenance, or while a peer may be promoting one of them
 			continue
 		case hasLeft && c.now.Mono-r.sdownSince >= m.forgetAfter() && c.isSurplus(r):
 			reason = "it is down and the expected number of other replicas is in sync"

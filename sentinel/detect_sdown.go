@@ -75,7 +75,7 @@ func (c *Core) updateSDown(i *instance) {
 	if down {
 		i.sdownSince = c.now.Mono
 		c.event(event.SDown, i, "")
-		c.reconnectTimedOutLink(i)
+		c.reconnectTimedOutLink(i) // after a partition, a new connection recovers sooner than TCP retransmits
 	} else {
 		i.killSent = false
 		// It may be a former master that has returned and accepts writes, so check its role now (W-12).
@@ -86,7 +86,7 @@ func (c *Core) updateSDown(i *instance) {
 		c.masterWentDown(i.of)
 	}
 	if i.of.shard != nil && i.kind != kindPeer {
-		c.handleNodeSDownChange(i)
+		c.handleNodeSDownChange(i) // the decisions on failed shards depend on all nodes
 	}
 	c.touch(&i.of.node)
 }
@@ -102,11 +102,11 @@ func (c *Core) masterWentDown(m *master) {
 		c.logLine(event.LevelNotice, m.describe(c)+" is SDOWN: "+evidence)
 	}
 	for _, p := range m.peers {
-		p.opinion.BeginOutage(isHostFailing)
+		p.opinion.BeginOutage(isHostFailing) // such an early SDOWN also discards an opinion on the previous outage
 	}
-	c.expireBackoff(m)
-	c.snapshotFollowers(m)
-	c.restoreResetReplicas(m)
+	c.expireBackoff(m)        // failed elections of an earlier outage must not lengthen this one's pauses
+	c.snapshotFollowers(m)    // a replica that followed m until now may be adopted if it becomes a master
+	c.restoreResetReplicas(m) // after SENTINEL RESET, only m could have listed them again
 	for _, r := range m.replicas {
 		r.infoPoll.request()
 		c.touch(&r.instance)
@@ -144,6 +144,7 @@ func (m *master) noteReboot(now time.Duration) {
 	}
 }
 
+// endReboot stops the timer of noteReboot, after a PONG or a switch.
 func (s *rebootState) endReboot() { s.rebooted = false }
 
 // killBusyScript sends SCRIPT KILL, once per SDOWN, to a server that replies with BUSY. Ending the script may restore the

@@ -46,7 +46,7 @@ func (c *Core) checkStall() {
 		c.counts.TiltTime += c.now.Mono - c.tiltAt
 		c.publishEvent(event.TiltEnd, event.Event{Payload: "#tilt mode exited"}, nil)
 		for _, m := range c.masters {
-			c.restartElectionAfterTilt(m)
+			c.restartElectionAfterTilt(m) // a manual failover could request no votes during TILT
 		}
 		c.touchAll()
 	}

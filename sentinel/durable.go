@@ -54,7 +54,7 @@ func (c *Core) Durable() (conf.State, Seq) {
 }
 
 // RequiredSeq is the latest change that must be saved. Later ones, such as a new data history,
-// are advisory: no vote or lease depends on them.
+// are advisory: no vote or lease depends on them. For those, the daemon changes only the data history in an edited file.
 //
 // Rule: C-93, R-8.
 func (c *Core) RequiredSeq() Seq { return c.requiredSeq }
@@ -76,7 +76,7 @@ func (c *Core) savedMaster(m *master) *conf.Master {
 		Sentinels:      make([]conf.Peer, 0, len(m.peers)),
 	}
 	if m.shard != nil {
-		f.Nodes = slices.Clone(m.shard.savedNodes)
+		f.Nodes = slices.Clone(m.shard.savedNodes) // node IDs; a shard has no saved data history
 	} else {
 		f.DataHistory = m.copies.history.Format(c.replicaName(m.announcedAddr()))
 		f.LostWrites, f.FormerMasters, f.AdoptedFrom = c.savedLostWrites(m), m.savedFormerMasters(), c.savedAdoptedFrom(m)

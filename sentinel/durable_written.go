@@ -26,7 +26,7 @@ func (c *Core) handlePersisted(in Persisted) {
 	invariant.That(in.Seq <= c.seq, "E-40", "change %d is reported as written, but the latest change is %d", in.Seq, c.seq)
 	c.saveError = in.Reason
 	required := c.disk.Unsaved || in.Seq == 0 || c.requiredSeq > c.durableSeq
-	c.disk.Unsaved = required && in.failed()
+	c.disk.Unsaved = required && in.failed() // withholds proxy leases until a write succeeds
 	c.writeReturned(in)
 	c.slowDisk = in.failed() || in.Took > slowWrite
 	// Seq 0 is the test write at startup. If it fails, the previous process may have cast votes that it could not
@@ -54,7 +54,7 @@ func (c *Core) handlePersisted(in Persisted) {
 	}
 	clear(c.waiting[len(stillWaiting):])
 	c.waiting = stillWaiting
-	c.openVoteReplyGates()
+	c.openVoteReplyGates() // elections may have waited for peers whose replies this write delayed
 }
 
 // awaitWrite schedules m for when the latest change has been saved. It follows a vote, the start of an election and a
