@@ -22,7 +22,7 @@ const maxCheckedNodes = 128
 // Rule: S2.8, S2.10.
 func (c *Core) Check() {
 	for _, m := range c.masters[:min(len(c.masters), maxCheckedNodes)] {
-		if m.failover.state == stateSendNoOne {
+		if m.failover.state == stateSendNoOne { // a failover must enter and leave this state within one step
 			invariant.That(false, "B-712", "a replica of %s was selected but the promotion was not sent", m.name)
 		}
 	}
@@ -31,7 +31,7 @@ func (c *Core) Check() {
 	}
 	n := c.deadlines.Len()
 	for k := range min(n, maxCheckedNodes) {
-		scheduled, scheduledAt := c.deadlines.At((k + int(c.visits)) % n)
+		scheduled, scheduledAt := c.deadlines.At((k + int(c.visits)) % n) // visits counts the calls of act
 		if l, is := scheduled.(*link); is {
 			l.checkDownCount()
 		}

@@ -109,7 +109,7 @@ func (c *Core) loadCluster(f *conf.Cluster) error {
 	return nil
 }
 
-// newShard returns the state of a shard whose saved node IDs are nodes.
+// newShard returns the state of a shard whose saved node IDs are nodes. Its owner and slots are unknown until a view lists it.
 func (rc *redisCluster) newShard(nodes []string) *shard {
 	return &shard{of: rc, Ownership: cluster.NewOwnership(rc.Topology, nodes), savedNodes: slices.Clone(nodes), importedAt: never}
 }
@@ -157,7 +157,7 @@ func (rc *redisCluster) eachNode(f func(i *instance)) {
 }
 
 // act runs a pending sweep and, once per period, the work that concerns the whole cluster. TILT suspends that work,
-// because it relies on timers.
+// because it relies on timers. An earlier call, for a sweep or after a touch, skips it.
 func (rc *redisCluster) act(c *Core) {
 	if c.now.Mono >= rc.sweep.Due() {
 		c.sweepFailedShards(rc)
@@ -171,11 +171,11 @@ func (rc *redisCluster) act(c *Core) {
 	}
 	rc.pruneMembers()
 	c.querySeed(rc)
-	c.chooseHelloSubscriptions(rc)
-	c.renameShards(rc)
+	c.chooseHelloSubscriptions(rc) // two nodes suffice, because each relays all hellos
+	c.renameShards(rc)             // a label changes with the configuration or the lowest slot
 	c.sweepFailedShards(rc)
-	c.bumpNextEpoch(rc)
-	c.runUpkeep(rc)
+	c.bumpNextEpoch(rc) // after a takeover, so that no former master can reclaim its slots
+	c.runUpkeep(rc)     // repairs addresses and moves masters back, if those are enabled
 }
 
 func (rc *redisCluster) due(*Core) time.Duration {
@@ -274,8 +274,8 @@ func (c *Core) pollClusterNode(i *instance) {
 		}
 		c.sendNow(cn, pending{kind: sendClusterNodes, inst: i}, []string{word, "NODES"})
 	}
-	c.pollMigrations(i, askNodes)
-	if now-member.SettingsAt >= settingsPollPeriod {
+	c.pollMigrations(i, askNodes)                    // a promotion during a slot migration could lose keys
+	if now-member.SettingsAt >= settingsPollPeriod { // a takeover depends on the node timeout and on require-full-coverage
 		member.SettingsAt = now
 		c.sendNow(cn, pending{kind: sendClusterSettings, inst: i}, []string{i.link.commandName("CONFIG"), "GET", "cluster-*"})
 	}
@@ -331,9 +331,9 @@ func (c *Core) handleNodeReply(i *instance, is sendKind, v resp.Value) {
 	case sendClusterNodes:
 		c.handleClusterNodes(rc, i, v)
 	case sendClusterSelf:
-		c.handleOwnLine(rc, i, v)
+		c.handleOwnLine(rc, i, v) // CLUSTER NODES, requested for the slots that the node is migrating
 	case sendClusterImports:
-		c.handleImportCount(rc, i, v)
+		c.handleImportCount(rc, i, v) // INFO commandstats, which shows whether a replica has received migrated keys
 	case sendClusterSettings:
 		member := rc.Members.Writable(i.addr)
 		member.Timeout, member.MayServePartially = cluster.ParseSettings(v, member.Timeout, maxDuration)
@@ -371,7 +371,7 @@ func (c *Core) handleClusterInfo(rc *redisCluster, member *cluster.Member, v res
 func (c *Core) handleClusterNodes(rc *redisCluster, i *instance, v resp.Value) {
 	if me, open, err := cluster.ParseSelf(v.Str); err == nil && i != nil {
 		c.noteOpenSlots(rc, i, open)
-		if c.skimNodes(rc, i, me, v.Str) {
+		if c.skimNodes(rc, i, me, v.Str) { // a replica's reply that agrees with a fresh view is not parsed whole
 			return
 		}
 	}
@@ -381,7 +381,7 @@ func (c *Core) handleClusterNodes(rc *redisCluster, i *instance, v resp.Value) {
 	if i != nil {
 		at = i.addr
 	}
-	cluster.Locate(nodes, at.WithAlias(""))
+	cluster.Locate(nodes, at.WithAlias("")) // a node that does not know its own address yet gets the one that was dialed
 	switch {
 	case v.Kind == resp.Error:
 		err = errors.New(problems.Printable(v.Str))
@@ -404,7 +404,7 @@ func (c *Core) handleClusterNodes(rc *redisCluster, i *instance, v resp.Value) {
 	c.recordReplacedNodes(rc)
 	rc.seedError = ""
 	c.reconcileShards(rc)
-	c.bumpUnprovenOwners(rc)
+	c.bumpUnprovenOwners(rc) // raises the epoch of a new master whose claim the other nodes would reject
 	if hasNewOwnReport || hasNewView {
 		c.sweepFailedShards(rc)
 	} else if i != nil {

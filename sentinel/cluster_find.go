@@ -13,6 +13,7 @@ import (
 // and words them. The view is the topology that is merged from the nodes' CLUSTER NODES replies.
 
 // findShard adds the findings about a shard. Only the first shard adds those about the cluster, so that they appear once.
+// The announced instance is the master that clients are given: the promoted replica, once its promotion is confirmed.
 //
 // Rule: CL-82.
 func (c *Core) findShard(m *master, found *diagnose.List) {
@@ -24,7 +25,7 @@ func (c *Core) findShard(m *master, found *diagnose.List) {
 	if m.odown && m.failover.state == stateNone {
 		s.DownFor, s.NodeTimeout = c.now.Mono-m.odownSince, c.decider(rc).Timeout()
 	}
-	if s.IsStuck() {
+	if s.IsStuck() { // it has been down for longer than an election or a takeover needs
 		s.Wait = c.whyShardWaits(m).String()
 	}
 	s.HasReplicaUp = slices.ContainsFunc(m.replicas, func(r *replica) bool { return !r.sdown })
@@ -35,7 +36,7 @@ func (c *Core) findShard(m *master, found *diagnose.List) {
 	}
 }
 
-// shardRef collects the names that a finding needs to advise a command for the shard.
+// shardRef collects the names that a finding needs to advise a command for the shard. Advice differs under a supervisor.
 func (c *Core) shardRef(m *master) diagnose.ShardRef {
 	at := m.announcedInstance()
 	ref := diagnose.ShardRef{Cluster: m.shard.of.name, Master: c.subject(at), IsSupervised: m.hasSupervisedServer()}
@@ -45,7 +46,8 @@ func (c *Core) shardRef(m *master) diagnose.ShardRef {
 	return ref
 }
 
-// findClusterWide adds the findings about a cluster as a whole. The cluster must have a shard.
+// findClusterWide adds the findings about a cluster as a whole: slot migrations, nodes that the others seek at an old address or
+// have forgotten, masters that refuse queries, the effect of losing a host, and misplaced masters. The cluster must have a shard.
 func (c *Core) findClusterWide(rc *redisCluster, found *diagnose.List) {
 	options := &rc.template.options
 	facts := diagnose.Cluster{
@@ -112,7 +114,7 @@ func (c *Core) findUnknownCluster(rc *redisCluster, found *diagnose.List) {
 //
 // Rule: CL-82.
 func (c *Core) interruption(rc *redisCluster, at *instance, open cluster.Migration) *diagnose.Interruption {
-	if rc.View.Owns(open.Peer) {
+	if rc.View.Owns(open.Peer) { // the other end is still a master with slots
 		return nil
 	}
 	if open.Importing {

@@ -197,7 +197,7 @@ func (c *Core) staleReplicas(m *master) *cluster.Risk {
 			Priority: 1, LinkDown: candidate.LinkDown, Offset: candidate.Offset, Lag: candidate.Lag,
 			Foreign: candidate.Foreign, Unsynced: candidate.Unsynced, Evidence: candidate.Evidence,
 		}, limits)
-		if !lacks.Applies() && r.currency() == health.Outdated {
+		if !lacks.Applies() && r.currency() == health.Outdated { // it did not keep up with the master until that failed
 			lacks.Cause = replication.RejectedFellBehind
 		}
 		switch {
@@ -211,11 +211,11 @@ func (c *Core) staleReplicas(m *master) *cluster.Risk {
 }
 
 // mayHoldOtherShard reports whether r's replication ID is, or could be, that of another shard. This exposes a moved
-// replica to a Sentinel that has never seen r's master, and so has no ID of it to compare.
+// replica to a Sentinel that has never seen r's master, and so has no ID of it to compare. Such a copy must not be promoted.
 //
 // Rule: CL-43.
 func (s *shard) mayHoldOtherShard(r *replica) bool {
-	foreignID := s.of.Members.At(r.addr).ForeignReplID
+	foreignID := s.of.Members.At(r.addr).ForeignReplID // r's ID when it was found to have copied a node other than the owner
 	if r.copiedOtherNode() || (foreignID != "" && foreignID == r.info.ReplID) {
 		return true
 	}

@@ -49,13 +49,14 @@ func (c *Core) sendClusterFailover(m *master, r *replica) bool {
 		d.Because = "manual switchover"
 		f.isShardSwitchover = true
 	case f.kind.IsManual():
+		// The master is down, and the operator overrides any wait: FORCE if a majority of the masters is up, else TAKEOVER.
 		d = cluster.DecideManually(c.outlook(m.shard.of).Majority(), c.shardDecision(m))
 	default:
 		if d = c.shardDecision(m); d.Act == cluster.Wait {
 			c.logCoded(event.LevelNotice, event.Event{Code: event.LogShardFailoverAborted, Master: m.name}, "Failover of '"+m.name+"' aborted: "+d.Because)
 			c.event(event.FailoverAbortNotElected, &m.instance, "")
 			c.endAttempt(m)
-			m.election.PauseBriefly(c.now.Mono)
+			m.election.PauseBriefly(c.now.Mono) // no backoff, because the decision to wait already holds the next election
 			return false
 		}
 	}
@@ -68,7 +69,7 @@ func (c *Core) sendClusterFailover(m *master, r *replica) bool {
 	if m.openReport != nil {
 		m.openReport.ClusterFailoverSent(c.now.Mono, r.name, cmd[2:]...)
 	}
-	f.notePromotionSent()
+	f.notePromotionSent() // r may become a master from now on, even if the attempt is aborted
 	f.isTakeover = d.Act == cluster.TakeOver
 	if f.isTakeover {
 		m.shard.takeoverTarget, m.shard.takeoverSentAt = r.addr, c.now.Mono
@@ -212,8 +213,8 @@ func (c *Core) bumpUnprovenOwner(m *master, r *replica, epoch uint64) {
 	c.sendNow(&at.link.cmd, pending{kind: sendClusterBumpEpoch, inst: at}, []string{at.link.commandName("CLUSTER"), "BUMPEPOCH"})
 }
 
-// shardRetryPause is the pause after a failed attempt. A master votes for the replicas of a failed master only once in two
-// node timeouts, so an earlier attempt could not win.
+// shardRetryPause caps the pause after a failed attempt. A master votes for the replicas of a failed master only once in two
+// node timeouts, so a new attempt can win after that time, but not before.
 func (c *Core) shardRetryPause(rc *redisCluster) time.Duration {
 	return 2*c.outlook(rc).Timeout() + time.Second
 }
@@ -230,7 +231,7 @@ func (c *Core) scheduleEpochBumps(m *master, r *replica) {
 }
 
 // bumpNextEpoch sends CLUSTER BUMPEPOCH to the next node, when that is due. It waits while any shard can still be failed
-// over, because a new epoch would restart the cluster's elections.
+// over, because a new epoch would restart the cluster's elections. The promoted nodes go last, so they get the highest epochs.
 func (c *Core) bumpNextEpoch(rc *redisCluster) {
 	bumps := &rc.bumps
 	awaitsFailover := func(m *master) bool { return m.failover.state != stateNone || m.odown && c.hasEligibleReplica(m) }
@@ -256,7 +257,7 @@ func (c *Core) bumpNextEpoch(rc *redisCluster) {
 		bumps.Skip()
 		return
 	}
-	if !bumps.TryRaise(rc.Members.At(i.addr).State.CurrentEpoch, c.now.Mono) {
+	if !bumps.TryRaise(rc.Members.At(i.addr).State.CurrentEpoch, c.now.Mono) { // it gets some time to learn the previous node's epoch
 		c.requestInfoNow(i)
 		return
 	}

@@ -79,7 +79,7 @@ func (c *Core) outlook(rc *redisCluster) *cluster.Outlook {
 		o.NodeTimeout = max(o.NodeTimeout, member.Timeout)
 		switch c.nodeLiveness(i) {
 		case cluster.Silent:
-			o.Partial = o.Partial || member.MayServePartially
+			o.Partial = o.Partial || member.MayServePartially // it may serve even while some slots have no owner
 		case cluster.Up:
 			replies.Add(i.addr, &member, i.isUpAndConnected() && !i.link.lacksPong)
 		}
@@ -92,9 +92,9 @@ func (c *Core) outlook(rc *redisCluster) *cluster.Outlook {
 	for _, m := range rc.shards {
 		s := c.shardOutlook(m)
 		s.Unsafe = risks[m]
-		s.Answered = replies.AreComplete(m.sdownSince, c.now.Mono)
+		s.Answered = replies.AreComplete(m.sdownSince, c.now.Mono) // enough nodes have sent CLUSTER INFO since the SDOWN
 		if replies.HasWitness(m.sdownSince) {
-			s.Witness = witness
+			s.Witness = witness // it has reported cluster_state:ok since the SDOWN, so it still sees a majority
 		}
 		o.Shards = append(o.Shards, s)
 	}
@@ -104,7 +104,8 @@ func (c *Core) outlook(rc *redisCluster) *cluster.Outlook {
 
 // shardOutlook collects the part of the outlook that depends on one shard alone. A shard is lost if its master is ODOWN, and
 // promising if a replica could also be promoted now. HeardAt and OrderedAt delay a takeover until a master behind a partition
-// must have stopped accepting writes, so the latest plausible time is used.
+// must have stopped accepting writes, so the latest plausible time is used. A stranded shard was down while the cluster had no
+// majority of masters.
 func (c *Core) shardOutlook(m *master) cluster.Lookout {
 	rc, at, lost := m.shard.of, &m.instance, m.odown
 	if m.sdown {
@@ -121,13 +122,13 @@ func (c *Core) shardOutlook(m *master) cluster.Lookout {
 		Promising: lost && c.hasEligibleReplica(m) && !isBackingOff, Doubtful: c.mayBeUnreachable(at),
 	}
 	if at.sdown {
-		s.Unfit, s.Replaced = c.respondsUnfit(m), m.shard.IsReplaced(m.addr)
+		s.Unfit, s.Replaced = c.respondsUnfit(m), m.shard.IsReplaced(m.addr) // it has lost data; another node has its address
 		s.CannotWrite = c.respondsWithDiskError(m)
 		s.NoReplica = !slices.ContainsFunc(m.replicas, func(r *replica) bool { return !r.sdown && r.role == replication.Replica })
-		s.NoneCurrent = !slices.ContainsFunc(m.replicas, (*replica).isCurrent)
+		s.NoneCurrent = !slices.ContainsFunc(m.replicas, (*replica).isCurrent) // none is known to have kept up until the failure
 	}
 	if n := rc.NodeAt(m.addr); n != nil && s.Master == cluster.Silent {
-		s.Reached = n.IsUp()
+		s.Reached = n.IsUp() // the other nodes do not suspect it, so it may still be serving
 	}
 	if owner := c.unreachableOwner(m); owner != nil && s.Master != cluster.Up {
 		s.Master = cluster.Silent
@@ -141,12 +142,12 @@ func (c *Core) shardOutlook(m *master) cluster.Lookout {
 		s.OrderedAt = m.shard.takeoverSentAt // it may have taken over, and be serving
 	}
 	if k := slices.IndexFunc(m.replicas, m.hasUnprovenOwner); k >= 0 {
-		s.Taken = m.replicas[k].name
+		s.Taken = m.replicas[k].name // it has taken over, but with an epoch that is too low for the other nodes
 	}
 	s.Silent = s.Master == cluster.Silent || s.Doubtful
 	for _, r := range m.replicas {
 		s.Silent = s.Silent || c.mayBeIsolated(&r.instance)
-		s.Linked = s.Linked || (!r.sdown && c.mayBeStreaming(r))
+		s.Linked = s.Linked || (!r.sdown && c.mayBeStreaming(r)) // a replica may still receive data from the master
 	}
 	return s
 }

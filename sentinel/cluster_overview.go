@@ -72,7 +72,7 @@ func (c *Core) clusterHosts(rc *redisCluster, o *cluster.Outlook) []status.Clust
 	rc.eachNode(func(i *instance) {
 		n := diagnose.HostedNode{Host: c.hostOf(i), Shard: i.of.name, IsMaster: i == i.of.announcedInstance(), IsUp: c.nodeLiveness(i) == cluster.Up}
 		n.IsIdle = n.IsUp && !n.IsMaster && i.replica != nil && !c.countsAsPromotable(i.replica)
-		n.IsLocal = c.announcedHost() == i.addr.IP || c.localIPs[i.addr.IP]
+		n.IsLocal = c.announcedHost() == i.addr.IP || c.localIPs[i.addr.IP] // this Sentinel would be lost with that host
 		survey.AddNode(n)
 	})
 	first := rc.shards[0] // all shards have the same Sentinels
@@ -89,7 +89,7 @@ func (c *Core) clusterHosts(rc *redisCluster, o *cluster.Outlook) []status.Clust
 			rescuers.InMaintenance = append(rescuers.InMaintenance, c.placedShard(m))
 		}
 	}
-	for _, loss := range survey.Assess(&rescuers) {
+	for _, loss := range survey.Assess(&rescuers) { // it returns the shards whose data would be lost with a host
 		m := c.byName[loss.Shard]
 		loss.Describe(c.shardRef(m), c.shardNodes(m))
 	}

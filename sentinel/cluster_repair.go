@@ -20,6 +20,7 @@ import (
 // repairing outdated addresses, and removing dead nodes. The view is the topology merged from the CLUSTER NODES replies.
 
 // runUpkeep tracks how long the cluster has been stable, repairs addresses, and restores roles after a stable minute.
+// A new epoch or a change of master restarts that minute. Restoring a role moves a master back to its preferred node.
 //
 // Rule: CL-50 to CL-55, CL-62, CL-63.
 func (c *Core) runUpkeep(rc *redisCluster) {
@@ -81,12 +82,12 @@ func (c *Core) isClusterStable(rc *redisCluster) (epoch uint64, calm bool) {
 // Rule: CL-50, CL-53, CL-54.
 func (c *Core) restoreRole(rc *redisCluster) {
 	pacer, now := &rc.moves, c.now.Mono
-	if !pacer.IsDue(now) {
+	if !pacer.IsDue(now) { // moves are at least 30 s apart
 		return
 	}
 	moves := c.placementMoves(rc)
 	if len(moves) == 0 {
-		pacer.Settle()
+		pacer.Settle() // the last move has not failed, so its backoff is cleared
 		return
 	}
 	m := rc.shards[moves[0].Shard]
@@ -98,7 +99,7 @@ func (c *Core) restoreRole(rc *redisCluster) {
 	if c.failoverRefusal(m, &want) != nil {
 		return // this does not count as an attempt, because the refusal may end in a second
 	}
-	if !pacer.TryStart(now, m.name, moves[0]) {
+	if !pacer.TryStart(now, m.name, moves[0]) { // a move that is needed again has failed, and is retried after a backoff
 		return
 	}
 	what := fmt.Sprintf("Moving the master of '%s' from %s to %s to restore its placement", m.name, moves[0].From, moves[0].To)
@@ -127,6 +128,7 @@ func (c *Core) repairAddresses(rc *redisCluster, act bool) {
 		member := rc.Members.Writable(i.addr)
 		member.RecordMisaddressed(command != nil, c.now.Mono)
 		mayRepair := command != nil && act && rc.template.options.ClusterRepair
+		// TryRepair also requires that the node has identified itself on this connection, or a reused IP could merge two clusters.
 		if !mayRepair || !member.TryRepair(c.now.Mono, i.link.cmd.dialedAt) {
 			return
 		}

@@ -28,6 +28,7 @@ func (c *Core) respondsUnfit(m *master) bool {
 
 // copiedOtherNode reports whether r has exchanged the shard's data for that of the node which has
 // replaced its master. Replication goes by address and ignores node IDs. Promoting r would then lose the shard's data.
+// OwnerData describes the master's data when it last identified itself, and m.info now comes from the other node.
 func (r *replica) copiedOtherNode() bool {
 	m := r.of
 	return m.shard.IsReplaced(m.addr) && cluster.Replacement{Owner: m.shard.OwnerData, HadKeys: m.copies.history.Keys != 0, OtherReplID: m.info.ReplID}.WasCopiedBy(&r.info)

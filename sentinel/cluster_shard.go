@@ -33,7 +33,7 @@ func (c *Core) reconcileShards(rc *redisCluster) {
 		if found[m] {
 			continue
 		}
-		if isGone := m.shard.RecordMissing(c.now.Mono); isGone && m.failover.state == stateNone {
+		if isGone := m.shard.RecordMissing(c.now.Mono); isGone && m.failover.state == stateNone { // missing for 10 s
 			c.removeShard(m)
 		}
 	}
@@ -80,10 +80,10 @@ func (c *Core) addShard(rc *redisCluster, s *cluster.Shard) *master {
 		return nil
 	}
 	m := c.addMaster(names[free], at, rc.shardOptions(), rc.newShard(nil))
-	c.resumeMaintenance(m)
+	c.resumeMaintenance(m) // the cluster's maintenance, if any, covers a new shard too
 	c.markMasterChanged(m)
-	c.publishView(m)
-	c.announceMonitor(m)
+	c.publishView(m)     // gives its address to clients once that is saved
+	c.announceMonitor(m) // +monitor
 	return m
 }
 
@@ -188,7 +188,7 @@ func (c *Core) onlyFollows(m *master) bool {
 }
 
 // ownsShard reports whether the cluster has moved m's slots to r. A role of master alone does not prove that, because
-// a node that was reset and a restarted former owner report it too.
+// a node that was reset and a restarted former owner report it too. It confirms a promotion, or a switch that the cluster has made.
 //
 // Rule: CL-20.
 func (m *master) ownsShard(r *replica) bool {
@@ -230,6 +230,7 @@ func (c *Core) recordReplacedNodes(rc *redisCluster) {
 }
 
 // shardDecision returns whether to wait, force an election or take over for the shard m, whose master is down.
+// Maintenance forbids automatic promotions until it ends. Row refers to the decision table of CL-31.
 //
 // Rule: CL-30.
 func (c *Core) shardDecision(m *master) cluster.Decision {
@@ -240,7 +241,7 @@ func (c *Core) shardDecision(m *master) cluster.Decision {
 }
 
 // clusterHold returns until when the election for shard m must wait, for example because the cluster can fail over
-// automatically or a part of it may still be serving. It returns never if m is not a shard or not ODOWN.
+// automatically or a part of it may still be serving. It returns never, the distant past, if m is not a shard or not ODOWN.
 //
 // Rule: CL-30, E-12.
 func (c *Core) clusterHold(m *master) time.Duration {
@@ -273,7 +274,7 @@ func (c *Core) updateShardHold(m *master) {
 		return
 	}
 	d := c.shardDecisionIgnoringMaintenance(m)
-	if mustLog := s.hold.Record(d, c.now.Mono); mustLog {
+	if mustLog := s.hold.Record(d, c.now.Mono); mustLog { // once per wait that protects data
 		c.logLine(event.LevelWarning, "Shard '"+m.name+"': automatic promotion is on hold: "+d.Because)
 	}
 }

@@ -167,7 +167,7 @@ func (c *Core) placementMoves(rc *redisCluster) []cluster.Move {
 		for k, r := range m.replicas {
 			// During an upgrade, the master must stay where both nodes can replicate.
 			areCompatible := at.info.Version.CanFollow(r.info.Version) && r.info.Version.CanFollow(at.info.Version)
-			if &r.instance != at && d.eligible(k) && areCompatible && c.isFitForMove(r) {
+			if &r.instance != at && d.eligible(k) && areCompatible && c.isFitForMove(r) { // no lag and no disk problem
 				seats = append(seats, cluster.Seat{Node: r.name, Host: c.hostOf(&r.instance), Wanted: isWanted(&r.instance)})
 			}
 		}

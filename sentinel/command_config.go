@@ -34,8 +34,9 @@ func (c *Core) configCommand(in Request) {
 }
 
 // configSet validates all pairs before it applies any, so a rejected command changes nothing. If the announced address
-// changes, it sends hellos immediately so that peers can still reach this Sentinel.
+// changes, it sends hellos immediately so that peers can still reach this Sentinel. New credentials make it reconnect to them.
 func (c *Core) configSet(in Request) {
+	// sentinel-pass cannot be set while a secret file overrides it.
 	change, rejected := c.settings().ParseSet(in.Args[3:], c.globalConf.SecretFiles.Find(conf.SentinelPassFile, ""))
 	if rejected != nil {
 		c.replyError(in.ID, rejected.String())
@@ -53,7 +54,7 @@ func (c *Core) configSet(in Request) {
 		c.closePeerLinks()
 	}
 	if announced != c.announceSettings() {
-		c.announceChangedAt = c.now.Mono
+		c.announceChangedAt = c.now.Mono // echoes of older hellos must not be taken for a clone of this Sentinel
 		for _, m := range c.masters {
 			c.broadcastHello(m)
 		}

@@ -58,12 +58,12 @@ func (c *Core) forgetReplica(in Request, host, port string, force bool) {
 	case m.forgetMemberRefusal(r) != nil:
 		c.replyError(in.ID, m.forgetMemberRefusal(r).String())
 	default:
-		m.forgetMember(r.addr)
+		m.forgetMember(r.addr) // a member in synchronous mode is also dropped from the next record of members
 		c.logLine(event.LevelNotice, "Replica "+r.name+" of '"+m.name+"' removed by SENTINEL FORGET")
 		c.removeReplica(m, r)
 		w := &ackWaiter{id: in.ID, saved: true, force: force}
 		c.forwardToPeers(w, m, in, forwarding.Command{Kind: forwarding.ForgetReplica, Replica: r.addr})
-		c.awaitAcks(w)
+		c.awaitAcks(w) // replies once the peers have, or after 1.5 s; force accepts unreachable peers
 	}
 }
 
@@ -103,7 +103,7 @@ func (c *Core) forgetSentinel(in Request, id string, force bool) {
 		c.removePeer(p)
 		c.forwardToPeers(w, p.of, in, forwarding.Command{Kind: forwarding.ForgetSentinel, RunID: id})
 	}
-	c.awaitAcks(w)
+	c.awaitAcks(w) // replies once the peers have, or after 1.5 s
 }
 
 // whyKeepPeer returns why p must not be removed, or nil. Removal lowers the majority, so p must be SDOWN and have sent no
