@@ -38,7 +38,7 @@ func (c *Core) seedLeftFor(m *master, addr replication.Addr) leftSeed {
 	case m.copies.history.Known(), m.belongsToCluster(), m.wantsSync(), c.expectsSupervisors(m):
 		return leftSeed{}
 	case len(m.replicas) > 0, addr.Same(m.addr), !bestcopy.MayBeSingleTarget(&m.info):
-		return leftSeed{}
+		return leftSeed{} // such a target is a replica without the second replication ID that a planned failover leaves
 	}
 	return leftSeed{addr: m.addr, isWitnessed: m.ballot.Epoch == m.configEpoch}
 }
@@ -113,7 +113,7 @@ func (m *master) endsMigration(addr replication.Addr, isLeader bool) bool {
 	case m.left.addr.Port == 0, !addr.Same(m.left.addr):
 		return false
 	case isLeader:
-		return m.failover.promoted == nil
+		return m.failover.promoted == nil // followCutOver promotes no replica, unlike an ordinary failover
 	}
 	return m.left.promotedAt != 0 || !m.sdown
 }

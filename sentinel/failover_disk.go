@@ -32,7 +32,7 @@ func (c *Core) stepDiskSwitchover(m *master) {
 	}
 	if !c.wantsDiskSwitchover(m) {
 		if m.process.fsyncs.Persistent() {
-			s.SkipTurn(c.now.Mono)
+			s.SkipTurn(c.now.Mono) // the Sentinels take turns again once a switchover is possible
 		}
 		return
 	}
@@ -44,6 +44,7 @@ func (c *Core) stepDiskSwitchover(m *master) {
 	c.prepareFailover(m, 0, m.diskSwitchoverRequest())
 }
 
+// diskSwitchoverRequest is FAILOVER COORDINATED, restricted by stalledDisk to replicas whose disks are known to be healthy.
 func (m *master) diskSwitchoverRequest() failoverRequest {
 	return failoverRequest{coordinated: true, stalledDisk: true, timeout: selectionTimeout}.adaptedTo(m)
 }

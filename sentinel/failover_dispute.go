@@ -83,8 +83,8 @@ func (c *Core) confirmMaster(m *master) {
 	c.setConfigEpoch(m, m.failover.epoch)
 	c.event(event.FailoverEnd, &m.instance, "")
 	c.endAttempt(m)
-	c.reportConfirmed(m)
-	c.dropHeldNotifications(m)
+	c.reportConfirmed(m)       // closes the outage report, unless the master is down
+	c.dropHeldNotifications(m) // with the master up, the election was routine and needs no notification script
 	c.publishView(m)
 	c.broadcastHello(m)
 }

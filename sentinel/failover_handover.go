@@ -194,7 +194,8 @@ func (c *Core) switchoverStuckSince(m *master) time.Duration {
 }
 
 // mayBeLeftByLeader reports whether the FAILOVER of m began during the attempt of a peer that has this Sentinel's
-// unfinished vote. That peer then probably sent it.
+// unfinished vote. That peer then probably sent it. If the peer stops renewing its votes, the command
+// soon counts as stuck, because its TIMEOUT may be long.
 func (c *Core) mayBeLeftByLeader(m *master) bool {
 	votedAt, since := m.ballot.CastAt(), m.serverFailover.Since()
 	return c.hasUnfinishedVoteForPeer(m) && since >= votedAt && since < votedAt+peerSwitchoverWindow

@@ -84,7 +84,8 @@ func (c *Core) decideManualElection(m *master) {
 	}
 }
 
-// awaitsManualSwitch reports whether an operator's request to replace m is accepted and not yet fulfilled.
+// awaitsManualSwitch reports whether an operator's request to replace m is accepted and not yet fulfilled. A peer's
+// newer epoch for the same master ends any other attempt, but leaves this one to continueManual.
 func (m *master) awaitsManualSwitch() bool {
 	f := &m.failover
 	return f.kind.IsManual() && f.state < stateReconfSlaves

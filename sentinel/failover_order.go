@@ -116,7 +116,7 @@ func (c *Core) resendAlone(i *instance, o order) {
 //
 // Rule: E-52, G-53.
 func (c *Core) sendFollowUps(i *instance, o *order) {
-	i.clientsDisconnected(c.now.Mono)
+	i.clientsDisconnected(c.now.Mono) // they include CLIENT KILL, so a former master may need no second one
 	for _, cmd := range replication.Alone(c.roleChangeCommands(i, o))[1:] {
 		c.sendNow(&i.link.cmd, pending{kind: sendFollowUp, inst: i}, cmd)
 	}

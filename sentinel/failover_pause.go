@@ -113,7 +113,7 @@ func (c *Core) undoDemotion(m *master) {
 //
 // Rule: G-36.
 func (c *Core) isStranded(m *master) bool {
-	mayAvoidFailover := m.failoverEndsPause() || m.boundName != nil && m.mayFollowIPs()
+	mayAvoidFailover := m.failoverEndsPause() || m.boundName != nil && m.mayFollowIPs() // Redis 6.2, or DNS may have failed
 	if m.role != replication.Replica || !m.ballot.Unfinished(m.configEpoch) || !mayAvoidFailover {
 		return false
 	}

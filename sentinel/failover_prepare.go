@@ -226,7 +226,7 @@ func (c *Core) dryRunReply(p *preparation, target *replica, refused, obstacle re
 		run.Replicas = append(run.Replicas, failovertext.Replica{Name: r.name, IsTarget: r == target, Rejection: d.replicas()[k].Rejection.String()})
 	}
 	if target != nil && p.refusesAck(target) && !m.failoverEndsPause() {
-		run.SlowTarget = target.name
+		run.SlowTarget = target.name // FAILOVER waits for its acknowledgement; on Redis 6.2 the leader reads INFO instead
 	}
 	for _, line := range append(run.Lines(), c.syncDryRunLines(d)...) {
 		lines = append(lines, resp.Str(line))

@@ -27,7 +27,8 @@ type failoverRequest struct {
 	timeout               time.Duration    // how long writers may be paused; 0 = the default
 }
 
-// isOwn reports whether this Sentinel has made the request itself.
+// isOwn reports whether this Sentinel has made the request itself. No client then awaits a reply, and a peer may
+// want the same switchover at the same time, so the two must not withhold their votes from each other.
 func (w *failoverRequest) isOwn() bool { return w.stalledDisk || w.failback }
 
 // adaptedTo returns the request as it applies to m, which differs only if m is a shard of a Redis Cluster.
@@ -135,6 +136,7 @@ func (c *Core) failoverRefusal(m *master, want *failoverRequest) refusal.Reason 
 			return why
 		}
 	}
+	// The other options exclude further replicas. evaluatePreparation applies them, on fresh INFO.
 	d := c.manualDecision(m, &failoverRequest{to: want.to, force: want.force})
 	hasOutdatedFiles := func(r bestcopy.Report) bool {
 		return r.Candidate.AwaitsRewrite && !r.Candidate.Tried && !r.Candidate.Node

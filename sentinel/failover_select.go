@@ -207,14 +207,15 @@ func (c *Core) selectServer(m *master) {
 	inTime := c.now.Mono < c.selectEnd(m)
 	chosen := d.chosen()
 	switch {
+	// An empty case waits. Here, a peer may know a server with better data, none is eligible yet, or INFO is pending.
 	case c.queryAndAwaitPeerServers(m, d), chosen == nil, !c.ensureInformed(m, d):
 	case chosen.replica == nil && m.infoAt <= m.failover.electedAt: // the master is selected, but its INFO is outdated
 	case chosen.replica == nil:
 		c.restoreMaster(m, d)
 		return
-	case inTime && (m.awaitsNodeAheadOf(chosen.replica) || c.awaitsNames(m, chosen.replica)):
+	case inTime && (m.awaitsNodeAheadOf(chosen.replica) || c.awaitsNames(m, chosen.replica)): // a better replica may yet appear
 	case !c.hasEnoughGoodReplicas(m):
-	case m.failover.needsReplyFrom(chosen.replica):
+	case m.failover.needsReplyFrom(chosen.replica): // it may have become unreachable since its last INFO (E-48)
 		c.queryCandidate(m, chosen.replica)
 		return
 	default:

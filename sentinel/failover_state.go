@@ -21,10 +21,10 @@ type replicaAttempt struct {
 // clearAttempt discards the state of this Sentinel's attempt, and reschedules the instances whose polling it
 // affected.
 func (c *Core) clearAttempt(m *master) {
-	c.releaseSwitchover(m)
+	c.releaseSwitchover(m) // ends a coordinated failover's pause of the writers, and closes its extra connection
 	m.failover = failover{}
 	c.touch(&m.instance) // it may be sent hellos again (G-17)
-	c.sweepClusterOf(m)
+	c.sweepClusterOf(m)  // other failed shards of a cluster may have been waiting for this attempt
 }
 
 // endAttempt ends this Sentinel's attempt without a switch. It publishes nothing: the caller publishes the event that

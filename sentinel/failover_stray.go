@@ -29,7 +29,7 @@ type following struct {
 // Rule: B-523, E-59, R-24, W-14.
 func (c *Core) repointTime(m *master, r *replica) time.Duration {
 	if c.joinsImmediately(m, r) || c.reattachesNow(m, r) {
-		return r.upstreamSince
+		return r.upstreamSince // no delay: it has started without a role, or a Sentinel has detached it
 	}
 	since := max(r.upstreamSince, r.lastDown())
 	if !m.leftBehind(r) {
@@ -65,7 +65,7 @@ func (c *Core) repointTime(m *master, r *replica) time.Duration {
 // Rule: R-24, W-14.
 func (m *master) leftBehind(r *replica) bool {
 	if r.followsDeadIP() {
-		return true
+		return true // the exception: it follows an IP that the master's name may have had, and cannot recover on its own
 	}
 	// Once it has followed the present master, only a start option can predate the failover.
 	if r.joinedAt != never && !r.restartedWithOtherSource() {

@@ -19,12 +19,12 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 	invariant.That(c.byName[m.name] == m, "K-2.9", "switching %s, which is no longer monitored", m.name)
 	isMissed := by != "" && m.missedSwitch()
 	c.markMasterChanged(m)
-	endsMigration := m.endsMigration(addr, by == "")
-	m.left = c.seedLeftFor(m, addr)
-	c.noteReplacement(m, addr)
+	endsMigration := m.endsMigration(addr, by == "") // an operator has promoted the target of a migration
+	m.left = c.seedLeftFor(m, addr)                  // remembers the old master if it may be such a target
+	c.noteReplacement(m, addr)                       // reports writes that the new master may lack
 	old, oldLink, oldID := m.addr, m.link, m.runID
 	m.noteFormer(old)
-	c.noteSwitch(m)
+	c.noteSwitch(m) // counts toward failover-limit
 	if m.shard != nil {
 		m.shard.RecordSwitch(m.addr, addr, c.now.Mono)
 	}
@@ -68,14 +68,14 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 		}
 	}
 	if !old.Same(addr) {
-		m.endOlderHold()
+		m.endOlderHold() // an operator's earlier switchover no longer suspends failbacks
 		c.newDemotedReplica(m, old, oldLink, oldID, former, oldProcess)
 	} else {
 		// The address is unchanged, and resetForNewMaster has given m another link, so the old one is unused.
 		c.discardLink(oldLink)
 	}
 	if endsMigration {
-		c.forgetSource(m)
+		c.forgetSource(m) // the other servers belong to the deployment that was migrated from
 	}
 	invariant.That(m.findReplica(addr) == nil, "B-731", "%s is its own replica", m.name)
 	c.publishSwitch(m, by)
@@ -107,7 +107,8 @@ func (c *Core) publishSwitch(m *master, by string) {
 }
 
 // newReplicaFrom rebuilds a replica with what outlasts a switch. One whose promotion failed may still
-// report the master role (E-53), and whatever moves it out of the group continues to do so.
+// report the master role (E-53), and whatever moves it out of the group continues to do so. Clients may still
+// mistake it for the master (stale, stranded), and the evidence about its identity, data and process remains valid.
 func (c *Core) newReplicaFrom(old *replica, l *link) {
 	r, now := c.rebuildReplica(old.of, old.addr, l), c.now.Mono
 	r.unconfirmedPromotion, r.departures, r.stale = old.unconfirmedPromotion, old.departures, old.stale
@@ -127,7 +128,7 @@ func (c *Core) resetForNewMaster(m *master, promotedLink *link, promoted *replic
 	c.clearAttempt(m)
 	m.disputedSince, m.repointUntil, m.abortSentAt = never, never, never
 	m.resetInfo(c.now.Mono, promoted)
-	c.switchCopies(m, promoted)
+	c.switchCopies(m, promoted) // keeps the group's replication history, and drops what was known of the old master's data
 	m.lagState.reset()
 	i.hellos.Reset()
 	if promotedLink == nil {

@@ -78,11 +78,12 @@ func (c *Core) watchPromotion(m *master) {
 	case f.mustResendAlone:
 		c.promoteAlone(m)
 	case c.isLate(r) && !c.confirmLeadOrAbort(m):
-		r.unconfirmedPromotion = true
+		r.unconfirmedPromotion = true // the attempt may have ended, but r can still become a master
 	}
 }
 
-// pendingPromotion collects the facts from which promotion.Decide judges the wait for the selected replica.
+// pendingPromotion collects the facts from which promotion.Decide judges the wait for the selected replica. Lost means that
+// the promotion may have to be repeated. Responding means that it is not blocking the server, so a late one has failed.
 func (c *Core) pendingPromotion(m *master) promotion.Pending {
 	f := &m.failover
 	r := f.promoted

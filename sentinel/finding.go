@@ -69,6 +69,7 @@ func (c *Core) publicFinding(f diagnose.Finding) status.Finding {
 	return public
 }
 
+// publicProblems converts found for the API, and keeps only the findings that make a deployment unhealthy and raise an alert.
 func (c *Core) publicProblems(found diagnose.List) status.Problems {
 	public := make([]status.Finding, len(found))
 	for k, f := range found {

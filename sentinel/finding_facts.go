@@ -78,7 +78,7 @@ func (c *Core) instanceFacts(i *instance) diagnose.Instance {
 		f.TLSError = refusal.Quoted(i.link.failure.Text)
 	}
 	if i.sdown || i.kind == kindMaster {
-		f.Failure = c.connectionError(i)
+		f.Failure = c.connectionError(i) // no finding uses it for other instances
 	}
 	return f
 }
@@ -90,6 +90,7 @@ func (c *Core) serverFacts(i *instance) diagnose.Server {
 	}
 }
 
+// masterFacts gathers the facts for the findings about m. Current is the promoted replica once that has been announced.
 func (c *Core) masterFacts(m *master) diagnose.Master {
 	f := diagnose.Master{
 		Server: c.serverFacts(&m.instance), Current: c.subject(m.announcedInstance()), Memory: m.announcedInstance().resources(),
@@ -102,22 +103,24 @@ func (c *Core) masterFacts(m *master) diagnose.Master {
 		f.FailoverCommandFor = c.now.Mono - m.serverFailover.Since()
 	}
 	if c.inMaintenance(m) && m.restartedUnassigned() && c.isHeldByMaintenance(m) {
-		f.IsUnassigned = true
+		f.IsUnassigned = true // it has restarted without a role, and maintenance keeps it so; Obstacle is why it cannot resume
 		if obstacle := c.rejoinObstacle(m, c.automaticDecision(m)); obstacle.Exists() {
 			f.Obstacle = obstacle
 		}
 	}
-	f.Preferred, f.PreferredBy = c.preferredServer(m)
+	f.Preferred, f.PreferredBy = c.preferredServer(m) // a replica that outranks the master, and the criterion
 	return f
 }
 
+// replicaFacts gathers the facts for the findings about r. IsClaimed: other Sentinels call it their master. IsReused: an
+// unrelated server seems to have its address. IsUnassigned: it has restarted without a role, and its master may lack its data.
 func (c *Core) replicaFacts(r *replica) diagnose.Replica {
 	f := diagnose.Replica{
 		Server: c.serverFacts(&r.instance), DownFor: c.now.Mono - r.sdownSince,
 		HasBrokenLink: c.hasBrokenLink(r), HasOtherDataSet: r.holdsOtherDataSet(), Resyncs: &r.resyncs,
 		IsClaimed: c.mustNotReconfigure(r) && r.identity.IsClaimed(c.now.Mono), Claims: len(r.identity.Claims),
 		IsReused: r.identity.IsReused, MayBeFormerMaster: r.mayBeFormerMaster() && r.reportedOnThisConnection(),
-		IsPromotable: c.globalConf.ExternalPort != 0 && c.mayJoin(&r.instance),
+		IsPromotable: c.globalConf.ExternalPort != 0 && c.mayJoin(&r.instance), // only to warn of a missing external address
 	}
 	f.IsUnassigned = c.inMaintenance(r.of) && f.HasBrokenLink && r.restartedUnassigned() && !r.of.hasDataOf(r)
 	return f
@@ -151,7 +154,7 @@ func (c *Core) settingFacts(m *master) diagnose.Settings {
 		ExternalPort: c.globalConf.ExternalPort, ExternalAddresses: c.globalConf.ExternalAddresses,
 	}
 	if m.upstreamVoters() > 0 {
-		f.Guards = o.Guards()
+		f.Guards = o.Guards() // the gosentinel options in use, which Redis Sentinel peers ignore
 	}
 	return f
 }

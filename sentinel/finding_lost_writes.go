@@ -78,6 +78,7 @@ func (c *Core) noteReplacement(m *master, addr replication.Addr) {
 		missed = r.missedBeforeFailure()
 	}
 	served := m.lastResponse()
+	// The successor may lack what m accepted between the two times. If m was unreachable, fewer hellos can explain that gap.
 	m.lostWrites.tracker.Switch = lostwrites.Switch{
 		DivergedAt: served - missed, ServedUntil: served, WasUnreachable: m.odown && missed <= diagnose.LinkAgeMargin,
 	}
@@ -113,7 +114,7 @@ func (c *Core) successorFacts(m *master) lostwrites.Successor {
 		HelloPeriod: c.params.PublishPeriod, Voters: m.voters(), Quorum: m.options.Quorum,
 	}
 	if m.copies.first.RunID == s.First.RunID {
-		s.First = m.copies.first
+		s.First = m.copies.first // the process as first seen, because clients may have written since its restart
 	}
 	for _, command := range c.helloCommands("PUBLISH", c.helloPayload(m, m.link.cmd.localIP), hello.Clock{}) {
 		s.HelloBytes += int64(len(resp.AppendCommand(nil, command...)))
