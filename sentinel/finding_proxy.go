@@ -56,7 +56,7 @@ func (c *Core) isProxyFailureOf(m *master, p hoststatus.Proxy) bool {
 	if slices.ContainsFunc(m.family(), hasServer) {
 		return hasServer(m)
 	}
-	return m.ownsMaintenanceState()
+	return m.ownsMaintenanceState() // true for the first shard, and for a master outside a cluster
 }
 
 // hasJustSwitched reports whether a proxy's evidence may be about m's former master, because a proxy's errors count
@@ -67,13 +67,14 @@ func (c *Core) hasJustSwitched(m *master) bool {
 
 // cannotServe reports whether this Sentinel already knows a reason why a proxy cannot serve m's clients. The proxy's
 // failure is then only a symptom, unless it is local. Without a majority of the Sentinels, a proxy gets too few leases.
+// The other reasons are SDOWN, a cluster node that refuses queries, and a master or synchronous group that accepts no writes.
 func (c *Core) cannotServe(m *master) bool {
 	lacksMajority := m.usesLeases() && c.usableSentinels(m) < quorum.Majority(m.voters())
 	isRefusing := m.shard != nil && m.shard.of.Members.At(m.announcedInstance().addr).RefusingSince != never
 	return m.sdown || lacksMajority || isRefusing || c.hasPausedWrites(m) || m.impairment() != nil || c.isSyncImpaired(m)
 }
 
-// proxyDetails lists the embedded proxies of this Sentinel and of the peers that have reported theirs.
+// proxyDetails lists the embedded proxies of this Sentinel and of the peers that have reported theirs. The status of m shows them.
 func (c *Core) proxyDetails(m *master) (all []status.ProxyDetail) {
 	c.eachHost(m, func(i *instance, host string, s hoststatus.Status) {
 		for _, p := range s.Proxies {
@@ -114,6 +115,7 @@ type ProxyRejected struct {
 
 func (ProxyRejected) isInput() {}
 
+// noteProxyRejected remembers the rejected host for a while, so that a finding of the master can name it.
 func (c *Core) noteProxyRejected(in ProxyRejected) {
 	if m := c.byName[in.Name]; m != nil {
 		m.fleet.NoteRejection(problems.Printable(in.Host), c.now.Mono)

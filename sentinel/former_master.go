@@ -23,7 +23,7 @@ import (
 const laggardPeriods = 3
 
 // expectStaleClients schedules a disconnection of r's clients, because a Sentinel has announced r as the master until
-// now.
+// now. It also resets the watch for stranded writers, which begins only after that disconnection.
 func (c *Core) expectStaleClients(r *replica) {
 	if r.of.shard != nil {
 		return // cluster nodes redirect their clients
@@ -71,7 +71,7 @@ func (c *Core) noteConnectionClosed(cn *conn) {
 	}
 	if cn.state == connUp && responding {
 		l.users[0].clientsDisconnected(c.now.Mono)
-		l.noteInterrupted(c.now.Mono)
+		l.noteInterrupted(c.now.Mono) // for considerStrandedWriters, and to redial a synchronous master sooner
 	}
 }
 

@@ -40,7 +40,8 @@ func (c *Core) ownStatus(m *master) hoststatus.Status {
 	return h
 }
 
-// ownName is the address under which the peers know this Sentinel, or "" if it is unknown.
+// ownName is the address under which the peers know this Sentinel, or "" if it is unknown. It labels this Sentinel in
+// findings and status reports, so that they can be distinguished from those of its peers.
 func (c *Core) ownName(m *master) string {
 	host := c.ownHost(m)
 	if host == "" {
@@ -49,9 +50,11 @@ func (c *Core) ownName(m *master) string {
 	return replication.Join(host, c.helloPort())
 }
 
+// ownHost is the announced host, or else the local IP of the connection to m. It is "" if neither is known.
 func (c *Core) ownHost(m *master) string { return cmp.Or(c.announcedHost(), m.link.cmd.localIP) }
 
-// shareHostStatus sends this Sentinel's status to p.
+// shareHostStatus sends this Sentinel's status to p, with the IPs at which it reaches named servers (M-7). ClaimSend lets an
+// empty status through only once, to clear the previous one.
 func (c *Core) shareHostStatus(p *peer) {
 	status := c.ownStatus(p.of)
 	status.ServerIPs = c.serverIPs(p.of)

@@ -31,7 +31,7 @@ func (c *Core) requestInfoAfterCommand(i *instance) {
 }
 
 // inheritedInfoReply handles the reply to an INFO that was sent before a switch, on a link that i has taken over. That
-// is not the reply to i's own query, which therefore stays pending.
+// is not the reply to i's own query, which therefore stays pending. It is used because a re-created replica has no other INFO yet.
 func (c *Core) inheritedInfoReply(i *instance, v resp.Value, sentAt time.Duration) {
 	isAwaited := i.infoPoll.isAwaited
 	c.infoReply(i, v, sentAt)
@@ -53,14 +53,14 @@ func (c *Core) sendInfoIfDue(i *instance, until time.Duration) {
 		}
 	}
 	if !i.infoPoll.isRequested {
-		i.infoEarly = 0
+		i.infoEarly = 0 // the offset that staggers a new connection applies to one periodic poll
 	}
 	i.infoPoll, i.infoQueriedAt = infoPoll{isAwaited: true}, c.now.Mono
 	c.sendNow(&i.link.cmd, pending{kind: sendInfo, inst: i}, i.infoCommand())
 	if i.replica != nil {
-		i.replica.lag.Query(i.of.head)
-		c.requestReplicaAck(i.replica)
-		c.recheckName(i.replica)
+		i.replica.lag.Query(i.of.head) // the reply is compared with the master's offset as of now
+		c.requestReplicaAck(i.replica) // only a switchover's target, so that the master sees it catch up
+		c.recheckName(i.replica)       // a replica that may be promoted needs a fresh DNS lookup
 	}
 	if i.of.shard != nil {
 		c.pollClusterNode(i)
@@ -98,13 +98,13 @@ func (c *Core) infoPeriod(i *instance) time.Duration {
 		period = min(period, c.clusterNodeInfoPeriod(i))
 	}
 	if i.replica != nil && i.replica.linkWatch.Active() {
-		period = min(period, relinkPoll)
+		period = min(period, relinkPoll) // its replication link is being checked for a stall
 	}
 	if i.replica != nil && i.replica.isWitnessedSeed() {
 		period = min(period, fastInfoPeriod) // clients write to the old source until INFO shows the cut-over
 	}
 	if i.awaitsRewriteToJoin() {
-		return min(period, joinPoll)
+		return min(period, joinPoll) // it can join the synchronous group as soon as its AOF rewrite ends
 	}
 	lacksInfo := i.infoError || i.infoAt == never
 	// Synchronous mode, the detection of disk stalls and a failback all depend on changes between replies.
@@ -178,7 +178,7 @@ const (
 func (c *Core) infoReply(i *instance, v resp.Value, sentAt time.Duration) {
 	i.infoPoll.isAwaited = false
 	c.touch(i)
-	c.wakePreparations(i)
+	c.wakePreparations(i) // a requested failover may be waiting for this INFO
 	i.infoError = v.Kind != resp.Bulk && v.Kind != resp.Verbatim
 	if i.infoError {
 		// Retry in a second, not after the regular period. A former master that replies BUSY accepts writes as soon as
@@ -188,7 +188,7 @@ func (c *Core) infoReply(i *instance, v resp.Value, sentAt time.Duration) {
 		return
 	}
 	if i.replica != nil && i.of.failover.state == stateWaitPromotion && i.replica.promoted {
-		i.of.failover.countPoll()
+		i.of.failover.countPoll() // each reply doubles the polling interval, up to a limit
 	}
 	if v.Str != i.infoText || i.mustReparseInfo {
 		i.readInfo(v.Str)
@@ -213,16 +213,16 @@ func (c *Core) infoReply(i *instance, v resp.Value, sentAt time.Duration) {
 		c.reviewCopies(i.of)
 	}
 	if r := i.replica; r != nil {
-		c.detectCutOver(i.of, r)
+		c.detectCutOver(i.of, r) // an operator may have promoted r to finish a migration
 		c.repointIfStray(i.of, r)
-		c.considerFollowingByIP(i.of, r)
-		c.considerPromotion(i.of, r, sentAt)
+		c.considerFollowingByIP(i.of, r)     // so that replication survives a DNS outage
+		c.considerPromotion(i.of, r, sentAt) // the reply may confirm the promotion of r
 		c.trackRepointProgress(i.of, r)
-		c.considerStaleClients(i.of, r)
+		c.considerStaleClients(i.of, r) // this and the next call disconnect clients from a former master
 		c.considerStrandedWriters(i.of, r)
 	} else {
 		c.applyInfoToSwitchover(i.of, sentAt)
-		c.detectReplacedSeed(i.of)
+		c.detectReplacedSeed(i.of) // a failover may have replaced the master that the configuration file names
 		// This reply may be the confirmation that stray replicas wait for. Without this loop, each would wait for its
 		// own next INFO (B-524).
 		for _, r := range i.of.replicas {
@@ -289,12 +289,12 @@ func (c *Core) applyInfo(i *instance) {
 		i.runID = in.RunID
 	}
 	if i.kind == kindMaster {
-		m.serverFailover.Observe(in.Failover, c.now.Mono)
+		m.serverFailover.Observe(in.Failover, c.now.Mono) // times the server's FAILOVER command, to detect one that is stuck
 		for _, r := range in.Replicas {
 			c.addListedReplica(m, r)
 		}
 		if in.Role == replication.Master {
-			m.clearForgotten()
+			m.clearForgotten() // its own list supersedes the replicas that were remembered at a RESET
 		}
 		// The master lists replicas by IP, so it may have added one that is already known by host name.
 		c.mergeReplicas(m)
@@ -307,7 +307,7 @@ func (c *Core) applyInfo(i *instance) {
 		}
 	}
 	if m.shard != nil && in.Role == replication.Master {
-		m.shard.of.Members.Writable(i.addr).MasterAt = c.now.Mono
+		m.shard.of.Members.Writable(i.addr).MasterAt = c.now.Mono // when the node was last known to be a master
 	}
 	c.checkIsRedisServer(i)
 	if i.upstreamChanged {
@@ -315,15 +315,15 @@ func (c *Core) applyInfo(i *instance) {
 	}
 	if r := i.replica; r != nil && in.Role == replication.Replica {
 		r.hasBeenReplica = true
-		c.noteMove(r)
+		c.noteMove(r) // records whether it has joined or left the master, which decides how soon it is repointed
 	}
 	if i.replica != nil {
-		c.observeReplica(i.replica)
-		c.updateIdentity(i.replica)
+		c.observeReplica(i.replica) // records the evidence that it has the master's data
+		c.updateIdentity(i.replica) // records the evidence that it belongs to this group
 	}
-	c.observeCopy(i)
+	c.observeCopy(i) // updates the group's data history, which reveals a restart that lost data
 	if i.kind == kindMaster {
-		c.observeMasterFailures(m)
+		c.observeMasterFailures(m) // in synchronous mode, compares its failed commands with the replicas'
 	}
 	c.warnOnceIfClusterNode(i)
 }
@@ -358,7 +358,7 @@ func (c *Core) recordRoleChange(i *instance, role replication.Role) {
 		}
 	}
 	if i.kind == kindMaster && role == replication.Master {
-		i.of.confirmReinstated()
+		i.of.confirmReinstated() // resets the election backoff if this Sentinel has restored the role
 	}
 	change := event.RoleChangeWrong
 	if role != replication.Unknown && (i.kind == kindMaster) == (role == replication.Master) {

@@ -40,7 +40,8 @@ func (m *master) resetInfo(now time.Duration, promoted *replication.Info) {
 	m.role, m.roleSince, m.upstreamSince = replication.Master, now, now
 }
 
-// forgetReportedRole discards the master's run ID and role for a RESET. The next INFO is parsed even if it is unchanged.
+// forgetReportedRole discards the master's run ID and role for a RESET, so that they are learned again as for a newly
+// monitored master. The next INFO is parsed even if it is unchanged, to restore the fields that are cleared here.
 func (m *master) forgetReportedRole(now time.Duration) {
 	m.runID = ""
 	m.info.MasterHost, m.info.MasterPort = "", 0

@@ -18,7 +18,8 @@ import (
 // Rule: M-56, M-57.
 // Departs: ADR 0002.
 
-// hasSupervisedServer reports whether a supervisor has registered one of m's current processes.
+// hasSupervisedServer reports whether a supervisor has registered one of m's current processes. Findings then advise
+// the commands of a supervised deployment, and replicas may be given the master's IP in place of its name.
 func (m *master) hasSupervisedServer() bool {
 	return m.process.IsSupervised || slices.ContainsFunc(m.replicas, func(r *replica) bool { return r.process.IsSupervised })
 }
@@ -44,8 +45,8 @@ func (c *Core) learnMaster(m *master, p *peer, addr replication.Addr, h hello.Me
 	c.event(event.ConfigUpdateFrom, &p.instance, "")
 	c.publishPeerSwitch(m, endpointText{h.MasterIP, h.MasterPort})
 	c.switchMaster(m, addr, p.runID)
-	m.switched.forgetTime()
-	m.forgetSwitches()
+	m.switched.forgetTime() // this Sentinel does not know when the group's switch happened
+	m.forgetSwitches()      // learning the master must not count toward failover-limit
 	m.addrIsSeed = false
 	c.dropHeldNotifications(m)
 }
@@ -54,7 +55,8 @@ func (c *Core) learnMaster(m *master, p *peer, addr replication.Addr, h hello.Me
 // corrects the seed, and must not be reported as a failover.
 func (c *Core) isJoining(m *master) bool { return m.addrIsSeed && c.expectsSupervisors(m) }
 
-// notify passes a warning about m to the script queue, which may skip or delay it if a new host can explain it.
+// notify passes a warning about m to the script queue, which may skip or delay it if a new host can explain it. That avoids alerts
+// from the notification script for routine changes. A joining Sentinel and a change of synchronous members both cause such events.
 func (c *Core) notify(t event.Type, e *event.Event, m *master) {
 	warning := scripts.Warning{
 		Type: t, Event: *e, Master: m.name, Script: m.options.NotificationScript, ConfigEpoch: m.configEpoch,

@@ -46,12 +46,12 @@ func (c *Core) observeLag(i *instance) {
 		return
 	}
 	m.lagging = false
-	c.observeShutdown(m)
+	c.observeShutdown(m) // a master may be waiting for a lagging replica after SHUTDOWN
 	if i.role != replication.Master || i.info.Loading {
 		return
 	}
 	m.head.ObserveMaster(&i.info)
-	c.observeStreams(m)
+	c.observeStreams(m) // records its rejected writes, its offset over time and the replicas' full syncs
 	// By its next periodic query, a replica that is seconds behind would have passed this offset.
 	for _, r := range m.replicas {
 		if !r.sdown && r.connected() && m.head.Ahead(r.info.Offset) > notable {

@@ -78,7 +78,7 @@ func (c *Core) leaseCommand(in Request) {
 		rows := make([]resp.Value, len(r.Names))
 		for k, name := range r.Names {
 			if m := c.byName[string(name)]; m != nil {
-				m.fleet.NotePoll(r.Holder, c.now.Mono)
+				m.fleet.NotePoll(r.Holder, c.now.Mono) // findings need to know which proxies are active
 				rows[k] = c.grantLeaseRow(m, r.Holder, r.Serial, r.Duration)
 			}
 		}
@@ -93,12 +93,12 @@ func (c *Core) grantLeaseRow(m *master, holder string, serial int64, requested t
 	at := m.announcedAddr()
 	voters := m.voters()
 	if c.doubtsExpectedSentinels(m) {
-		voters = m.knownVoters()
+		voters = m.knownVoters() // expected-sentinels may be a typo, which must not stop the proxies
 	}
 	row := resp.List(resp.Str(m.name), resp.Str(at.Shown(c.announceHostnames)), resp.Int(int64(at.Port)), resp.Int(m.configEpoch.Wire()),
 		resp.Int(ms(granted)), resp.Int(int64(voters)), resp.Str(refusal.Text(why)))
 	if m.wantsSync() && !m.isProxyTooOld(holder) {
-		row.Elems = append(row.Elems, c.syncLeaseFields(m, why)...)
+		row.Elems = append(row.Elems, c.syncLeaseFields(m, why)...) // the members to wait for, and details of a refusal
 	}
 	return row
 }
@@ -118,9 +118,9 @@ func (c *Core) grantLease(m *master, holder string, serial int64, requested time
 	l.requestedAt, m.proxiedUntil = c.now.Mono, c.now.Mono+proxyMemory
 	c.touch(l)
 	if strings.HasSuffix(holder, syncrep.SharedLogin+syncrep.HolderSuffix) {
-		m.sync.noteSharedLogin(c.now.Mono)
+		m.sync.noteSharedLogin(c.now.Mono) // the proxy uses this Sentinel's login, so SENTINEL SET must test its commands too
 	}
-	if m.isProxyTooOld(holder) {
+	if m.isProxyTooOld(holder) { // it predates synchronous mode, and would not wait for replicas
 		c.logOldProxy(m)
 		return 0, refusal.LeaseUpgrade
 	}
@@ -168,13 +168,13 @@ func (c *Core) whyNoLease(m *master, l *leases) refusal.Reason {
 		return refusal.LeaseYoung
 	case c.hasOutstandingVote(m):
 		return refusal.LeaseVote
-	case c.disk.Unsaved, c.disk.Blocking:
+	case c.disk.Unsaved, c.disk.Blocking: // a required save has failed, or a disk write is stalled
 		return refusal.LeaseSave
 	case m.announcedInstance().sdown:
 		return refusal.LeaseDown
-	case c.awaitsRestartCheck(m):
+	case c.awaitsRestartCheck(m): // it may have restarted with less data, and a failover would discard new writes
 		return refusal.LeaseRestart
-	case c.leaseWithholdReason(m) != syncrep.NotWithheld:
+	case c.leaseWithholdReason(m) != syncrep.NotWithheld: // synchronous mode could lose an acknowledged write
 		return refusal.LeaseSync
 	}
 	return nil

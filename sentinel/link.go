@@ -219,22 +219,23 @@ func (l *link) disconnected() bool {
 // act does the link's timed work. It closes connections before it opens any, so that one step can replace them.
 func (l *link) act(c *Core) {
 	if l.users[0].kind == kindPeer {
-		if c.removeDuplicates(l); l.isDropped {
+		if c.removeDuplicates(l); l.isDropped { // a dead peer entry at this Sentinel's own address is removed
 			return
 		}
 	}
-	c.watchName(l)
+	c.watchName(l) // repeats the DNS lookup, to notice a move
 	c.closeStale(l)
-	c.checkPause(l)
-	c.checkHost(l)
+	c.checkPause(l) // replaces a command connection that CLIENT PAUSE has blocked behind a hello
+	c.checkHost(l)  // checks whether an unresponsive master's host still acknowledges TCP data
 	c.dialIfDue(l, &l.cmd)
 	c.dialIfDue(l, &l.pub)
 	if l.pingDue(c) <= c.now.Mono {
 		c.ping(l)
-		c.sendAhead(l)
+		c.sendAhead(l) // an INFO or hello that is due soon shares the packet
 	}
 }
 
+// due returns when the scheduler must next call act: for a PING, a dial, a stale connection, or a pause or host check.
 func (l *link) due(c *Core) time.Duration {
 	return min(l.pingDue(c), c.dialDue(&l.cmd), c.dialDue(&l.pub), l.cmdStaleDue(c), l.pubStaleDue(c), l.pauseCheckDue(), c.hostCheckDue(l))
 }

@@ -25,10 +25,10 @@ func (c *Core) updateAlias(i *instance) {
 	}
 	switch i.kind {
 	case kindMaster:
-		c.reindex(i.of, old)
+		c.reindex(i.of, old) // peers name a master by address in their queries
 		c.touchMaster(i.of)
 	case kindReplica:
-		i.of.replicaIPChanged = true
+		i.of.replicaIPChanged = true // mergeReplicas must check whether two entries are now one server
 		c.touch(i)
 	}
 }

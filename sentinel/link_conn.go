@@ -112,7 +112,8 @@ func (c *Core) credentials(i *instance) []string {
 	return c.globalConf.ServerAuthArgs(i.of.configuredName(), &i.of.options)
 }
 
-// linkUp handles an established connection. It ignores one that has been closed since, or belongs to no link.
+// linkUp handles an established connection. It ignores one that has been closed since, or belongs to no link. A command
+// connection clears the evidence of earlier failures, and restarts the hellos and the queries to a peer.
 func (c *Core) linkUp(in LinkUp) {
 	if c.hostProbes[in.Link] != nil {
 		c.hostProbeAccepted(in.Link)
@@ -124,14 +125,14 @@ func (c *Core) linkUp(in LinkUp) {
 	}
 	l := cn.link
 	cn.state, cn.localIP, cn.upAt = connUp, in.Local, c.now.Mono
-	c.noteOwnIP(in.Local)
+	c.noteOwnIP(in.Local) // hellos may carry this IP, and must be recognized as this Sentinel's
 	if cn.pubsub {
 		// The idle timeout starts now, so that a slow connect does not make the connection stale (B-117).
 		cn.lastMessageAt = c.now.Mono
 		c.touch(l)
 		return
 	}
-	if kept := c.endSearch(cn); !kept {
+	if kept := c.endSearch(cn); !kept { // ends the search through the host name's IPs, or closes cn to retry the usual one
 		return
 	}
 	l.refusals.RecordConnected()
@@ -168,7 +169,7 @@ func (c *Core) linkDown(in LinkDown) {
 	}
 	cn := c.conns[in.Link]
 	if cn == nil {
-		if rc := c.seedConns[in.Link]; rc != nil {
+		if rc := c.seedConns[in.Link]; rc != nil { // it was a query for a cluster's topology, which belongs to no link
 			c.failSeedQuery(rc, problems.PrintableReason(in.Reason))
 			return
 		}
@@ -184,7 +185,7 @@ func (c *Core) linkDown(in LinkDown) {
 		c.logConnectionEnd(cn, end)
 		c.recordConnectionEnd(cn, end)
 	}
-	c.noteConnectionClosed(cn)
+	c.noteConnectionClosed(cn) // a server that was responding may have run another Sentinel's CLIENT KILL
 	c.releaseConn(cn)
 	if !cn.pubsub && !cn.isAlternativeIP {
 		l.refusals.RecordEnd(c.now.Mono, in.Refused, len(c.masters))
@@ -321,7 +322,7 @@ func (c *Core) releaseConn(cn *conn) {
 	delete(c.conns, cn.id)
 	for _, p := range cn.pending.All() {
 		if p.kind == sendDelivery {
-			c.endDelivery(p.delivery)
+			c.endDelivery(p.delivery) // a command for a peer may now be resent
 		}
 		// An instance that has moved to another link has restarted its requests there.
 		if p.inst == nil || p.inst.link != cn.link {
@@ -339,7 +340,7 @@ func (c *Core) releaseConn(cn *conn) {
 		}
 	}
 	if cn.pendingElections > 0 {
-		c.admission.freeRoom()
+		c.admission.freeRoom() // elections that were queued behind these vote requests may start
 	}
 	cn.pending.Clear()
 	cn.pendingElections = 0
@@ -360,7 +361,7 @@ func (c *Core) closeStale(l *link) {
 }
 
 // cmdStaleDue returns when the command connection is stale: it has reached a minimum age, and a PING has had no reply
-// for half of down-after.
+// for half of down-after. It stays open while its unacknowledged data is evidence that the master's host is lost (awaitsVerdict).
 func (l *link) cmdStaleDue(c *Core) time.Duration {
 	if l.cmd.state != connUp || !l.pings.IsPending || l.awaitsVerdict() {
 		return farAway

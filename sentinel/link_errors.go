@@ -66,7 +66,7 @@ func (k sendKind) command() string {
 // Rule: B-931, W-32.
 func (c *Core) logReplyProblems(cn *conn, k sendKind, v *resp.Value) {
 	l := cn.link
-	cn.hasReplied, cn.earlyEnds = true, 0
+	cn.hasReplied, cn.earlyEnds = true, 0 // earlyEnds counts consecutive connections that ended before any reply
 	if v.Kind != resp.Error {
 		if len(l.openProblems) > 0 {
 			isPong := k == sendPing && v.Kind == resp.Simple && connerr.ClassifyPing(v.Str) == connerr.PingPong
@@ -85,6 +85,7 @@ func (c *Core) logErrorReply(cn *conn, command, text string) {
 	c.logProblem(l, c.errorReply(l, command, text).Note(&l.openProblems, c.now.Mono, cn.topic()))
 }
 
+// errorReply pairs the raw text of an error, by which it is classified, with a form that is safe to log.
 func (c *Core) errorReply(l *link, command, text string) connerr.ErrorReply {
 	return connerr.ErrorReply{Command: command, Raw: text, Printable: c.printableError(l, text)}
 }

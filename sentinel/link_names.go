@@ -107,23 +107,23 @@ func (c *Core) handleResolved(in Resolved) {
 		c.logLine(event.LevelWarning, "Failed to resolve hostname '"+in.Host+"'")
 	}
 	if n != nil {
-		c.settingNameResolved(n)
+		c.settingNameResolved(n) // wakes the masters whose choice of a replica waits for this name
 		n.FinishLookup(c.now.Mono, in.IPs)
-		if !n.Failed && !n.Users.isPartialResult(in.IPs) {
+		if !n.Failed && !n.Users.isPartialResult(in.IPs) { // a result that lacks a working address family is no move
 			c.applyIPs(n, in.IPs)
 		}
 	}
-	c.resumePendingMonitors(in)
+	c.resumePendingMonitors(in) // SENTINEL MONITOR waits for the lookup of its host
 	if n == nil {
 		return
 	}
 	// This follows applyIPs, so that the addresses that peers announced are compared with the current IP.
 	c.resumeHellosAfterLookup(n)
-	if n.TakeRepeat() {
+	if n.TakeRepeat() { // a caller needs a lookup that starts later than this one did
 		c.resolve(in.Host, n)
 	}
 	for _, i := range n.Users.instances {
-		c.resumeAfterLookup(i)
+		c.resumeAfterLookup(i) // a promotion or demotion may have waited for it
 	}
 }
 
@@ -207,7 +207,7 @@ func (c *Core) setIP(l *link, ip string) {
 				l.formerMaster = i.runID
 			}
 			c.reindex(i.of, old)
-			c.publishView(i.of)
+			c.publishView(i.of) // clients may be given the IP
 			c.touchMaster(i.of) // this changes which replicas count as following the master
 		case kindReplica:
 			c.renameReplica(i)

@@ -88,7 +88,7 @@ func (m *master) peerOnHost(host string) *peer {
 	return nil
 }
 
-// isLocal reports whether the server i has this Sentinel's host name.
+// isLocal reports whether the server i has this Sentinel's host name. Both then resolve names alike.
 func (c *Core) isLocal(i *instance) bool { return equalFold(c.announcedHost(), i.addr.Host) }
 
 // knownRoute returns the IP at which the server i reaches a named server, or "" without evidence. The
