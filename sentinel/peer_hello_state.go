@@ -15,7 +15,8 @@ type lastHello struct {
 	claim           hello.AddressClaim // a new address of the peer that is not accepted yet
 }
 
-// ageHello makes the peer's last hello older by d, for time that the clock missed while the host was suspended.
+// ageHello makes the peer's last hello older by d, for time that the clock missed while the host was suspended. A hello
+// from before the suspension must not count as recent evidence of the peer's configuration.
 func (p *peer) ageHello(d time.Duration) { p.helloReceivedAt = backdated(p.helloReceivedAt, d) }
 
 // forgetAgreement runs when the master switches. Queries to a peer that has agreed recently use this Sentinel's address of

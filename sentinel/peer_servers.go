@@ -22,7 +22,7 @@ type serverQuery struct {
 
 // queryAndAwaitPeerServers reports whether the selection d must wait, because a peer may know a server with better
 // data. It sends the queries that are still needed. A manual failover does not wait, and a cluster knows its own
-// members.
+// members. Replicas that a peer has just named get replyWait to send their first INFO.
 func (c *Core) queryAndAwaitPeerServers(m *master, d *decision) bool {
 	f := &m.failover
 	comparesCopies := d.Action == bestcopy.Wait || d.Basis == bestcopy.BestAvailable
@@ -74,7 +74,7 @@ func (c *Core) serversReply(p *peer, v resp.Value, sent pending) {
 	p.voteReply.servers.answered = true
 	c.touch(&m.node)
 	_, hasOtherMaster := c.masterAddrForPeer(p)
-	if hasOtherMaster {
+	if hasOtherMaster { // p announces another master, and its list is that server's
 		return
 	}
 	known := len(m.replicas)

@@ -23,7 +23,7 @@ import (
 // Rule: G-64.
 func (c *Core) updateIdentity(r *replica) {
 	if r.role == replication.Replica && r.followsAddr(r.of.addr) {
-		r.identity.MemberRunID = r.runID
+		r.identity.MemberRunID = r.runID // this process stays a member even if its role changes
 	}
 	isUnknownMaster := r.role == replication.Master && !c.isMember(r)
 	if r.identity.ObserveRole(isUnknownMaster, c.now.Mono) {
@@ -102,7 +102,8 @@ func (r *replica) readOnlyUntil() time.Duration {
 // mustNotReconfigure reports whether r may receive only read-only queries.
 func (c *Core) mustNotReconfigure(r *replica) bool { return c.now.Mono < r.readOnlyUntil() }
 
-// isOutsideGroup reports whether r is known to be outside the group, so that its data does not count.
+// isOutsideGroup reports whether r is known to be outside the group, so that its data does not count. It has been
+// forgotten, an unrelated server has its address, or another group's Sentinels claim it.
 func (c *Core) isOutsideGroup(r *replica) bool {
 	if r.of.isForgotten(r.addr) || r.identity.IsReused {
 		return true
@@ -135,7 +136,7 @@ func (c *Core) isForeignHello(m *master, h *hello.Message, from *instance) bool 
 // has expected-replicas without r (isSurplus). Making it a replica would erase its data, so the result is saved and outlasts
 // a later shortage of replicas.
 func (c *Core) noteReusedAddress(r *replica) {
-	hasOtherData := r.isStray() && !r.sharesGroupData()
+	hasOtherData := r.isStray() && !r.sharesGroupData() // stray: it is a master, or follows another server
 	isUnrelated := hasOtherData && (r.role == replication.Master || c.sourceOf(&r.instance) == bestcopy.Outside)
 	isReused := isUnrelated && (r.identity.IsReused || c.isSurplus(r))
 	if isReused != r.identity.IsReused {

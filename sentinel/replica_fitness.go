@@ -12,7 +12,8 @@ import (
 // This file has the evidence on whether a replica can replace its master without a loss, in every mode.
 // A supervisor is the `gosentinel server` process that runs a server and reports its state to the Sentinels.
 
-// currency returns whether r kept up with its master until the master failed. It is unknown while r is down.
+// currency returns whether r kept up with its master until the master failed. It is unknown while r is down. It is
+// the evidence for promoting r sooner than a cluster or Redis Sentinel would.
 //
 // Rule: CL-47.
 func (r *replica) currency() health.Currency {

@@ -62,7 +62,7 @@ func (c *Core) considerStalledLink(m *master, r *replica) {
 	}
 	repair := r.linkWatch.Observe(sample, c.now.Mono)
 	if r.linkWatch.Active() && !m.infoError {
-		c.requestInfoNow(&m.instance)
+		c.requestInfoNow(&m.instance) // the next sample needs the master's side of the link too
 	}
 	if repair == health.LeaveLink || !c.ensureSafeToRelink(m, r, repair) {
 		return
@@ -70,7 +70,7 @@ func (c *Core) considerStalledLink(m *master, r *replica) {
 	r.linkWatch.Stop()
 	c.logLine(event.LevelNotice, "Reconnecting "+r.describe(c)+" to its master: both respond again, but the replication link is stalled")
 	if m.synchronous() && m.connected() && sample.BlocksWrites(m.sync.record.Replicas) {
-		c.closeReplicaLinks(m)
+		c.closeReplicaLinks(m) // the master still lists r's dead link, and too few other members can confirm writes
 	}
 	cmds := [][]string{{m.commandName("CLIENT"), "KILL", "TYPE", "master"}}
 	if repair == health.RedialLink {
@@ -109,7 +109,7 @@ func (c *Core) closeReplicaLinks(m *master) {
 }
 
 // ensureSafeToRelink reports whether this Sentinel should perform the repair. It may send queries whose replies allow
-// a later attempt.
+// a later attempt. Closing a link cannot change a role, so only a redial needs the further checks.
 func (c *Core) ensureSafeToRelink(m *master, r *replica, repair health.LinkRepair) bool {
 	if !c.mayTouchLink(m, r) || c.leavesRelinkToPeer(m, r) {
 		return false

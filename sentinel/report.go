@@ -147,7 +147,7 @@ func (c *Core) reportVote(m *master, e *event.Event) {
 	} else {
 		x.VotedFor(c.now.Mono, c.candidateName(m, quorum.RunID(e.RunID)), e.Epoch)
 		if m.shard != nil && !isClusterSwitch {
-			x.PeerMayPromote()
+			x.PeerMayPromote() // it may send CLUSTER FAILOVER, so a later promotion is not credited to the cluster
 		}
 	}
 	if x.ClaimFirstStore() {
@@ -234,7 +234,8 @@ func (c *Core) reportRecovery(m *master) {
 	c.closeReport(m, outage.Recovered)
 }
 
-// reportConfirmed ends the report of an election that left a responsive master in place.
+// reportConfirmed ends the report of an election that left a responsive master in place. Such an election settles a
+// dispute over the address, or changes the members of a synchronous group. No switch follows that would end the report.
 func (c *Core) reportConfirmed(m *master) {
 	if x := m.openReport; x != nil && !m.sdown {
 		x.MasterConfirmed(c.now.Mono, uint64(m.configEpoch))

@@ -52,7 +52,8 @@ func (c *Core) sendAuth(l *link, cn *conn, credentials []string) {
 	c.emitNow(send)
 }
 
-// usesPasswordFile reports whether the password for i comes from a file.
+// usesPasswordFile reports whether the password for i comes from a file. Either side may reload such a file at any
+// moment, so a rejected AUTH is worth repeating soon.
 func (c *Core) usesPasswordFile(i *instance) bool {
 	files := c.globalConf.SecretFiles
 	if i.kind != kindPeer {

@@ -29,14 +29,14 @@ type serverReports struct {
 // are ignored.
 func (c *Core) recordConditions(m *master, addr replication.Addr, runID string, texts map[string]string) {
 	if runID == m.runID {
-		m.final = supervised.FinalOffsetOf(runID, texts)
+		m.final = supervised.FinalOffsetOf(runID, texts) // where a stopping master's stream ends, and its stop-timeout
 	}
 	m.conditions = slices.DeleteFunc(m.conditions, func(old supervised.Condition) bool { return !c.conditionHolds(m, old) })
 	m.conditions.Withdraw(addr)
 	server := m.instanceAt(addr)
 	monitored := server != nil
 	if monitored {
-		server.process.RecordReport(texts, c.now.Mono)
+		server.process.RecordReport(texts, c.now.Mono) // the entries that are not faults, such as the revision or a stop request
 		m.recordJournal(addr, texts[membership.Journal])
 	}
 	if monitored || !c.isUndeclared(m.options.Servers, addr) {
@@ -90,15 +90,16 @@ func (m *master) recordJournal(addr replication.Addr, summary string) {
 	m.journals.Set(addr, summary)
 }
 
-// journalField adds i's journal summary to the current row, if its supervisor has reported one.
+// journalField adds i's journal summary to its row in SENTINEL MASTER or REPLICAS, if its supervisor has reported one.
+// Tools such as `gosentinel doctor` read it there.
 func (t printer) journalField(i *instance) {
 	if summary := i.of.journals.Of(i.addr); summary != "" {
 		t.Str(timeline.SummaryField, summary)
 	}
 }
 
-// journalReach returns the time range that the journals cover. It leaves out servers that are down, whose journals
-// cannot be read.
+// journalReach returns the time range that the journals cover, so that the overview can show how far back a restore
+// can go. It leaves out servers that are down, whose journals cannot be read.
 func (m *master) journalReach() status.JournalReach {
 	var summaries []string
 	for _, j := range m.journals {

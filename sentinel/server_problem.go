@@ -32,7 +32,7 @@ func (c *Core) serverProblems(m *master) (problems []status.ServerProblem) {
 }
 
 // observeStreams records, from the INFO of a master that has loaded its data, the rejected writes, an offset against
-// which lag is measured, and each replica's full syncs.
+// which lag is measured, and each replica's full syncs and restarts, which reveal a loop of full syncs and its cause.
 //
 // Rule: SY-21, SY-22.
 func (c *Core) observeStreams(m *master) {

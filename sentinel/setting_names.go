@@ -61,7 +61,7 @@ func (c *Core) settingNameResolved(n *names.Entry[nameUsers]) {
 			continue
 		}
 		if m.shard != nil {
-			m.shard.of.sweep.DiscardDecider()
+			m.shard.of.sweep.DiscardDecider() // the cluster's next decision must use the new IPs
 		}
 		c.touch(&m.node)
 	}

@@ -79,7 +79,7 @@ func (m *master) replacedInRecord() bool {
 // the election schedule reads syncChangeTime.
 func (c *Core) stepSync(m *master) {
 	s := &m.sync
-	c.reviewForgotten(m)
+	c.reviewForgotten(m) // completes or cancels the removals that SENTINEL FORGET has begun
 	s.next = farAway
 	if m.shard != nil {
 		return // cluster shards do not support the mode
@@ -94,13 +94,13 @@ func (c *Core) stepSync(m *master) {
 		c.rescheduleAfterSyncChange(m)
 	}
 	s.spansHosts = m.spansHosts()
-	m.rememberPriorities()
-	c.monitorMembers(m)
-	c.queryDurability(m)
-	c.testServers(m)
-	c.resyncUpgraded(m)
-	c.repairRejecting(m)
-	if m.synchronous() {
+	m.rememberPriorities() // a replica's INFO no longer shows its priority once it is promoted
+	c.monitorMembers(m)    // a failover needs the offset of each member
+	c.queryDurability(m)   // whether a restarted master has every write in its file
+	c.testServers(m)       // the ACL permissions and settings that the mode needs
+	c.resyncUpgraded(m)    // forces a full sync of replicas that may have skipped commands
+	c.repairRejecting(m)   // does the same for replicas that have rejected commands
+	if m.synchronous() {   // track absent members, which the next record may drop
 		s.attendance.Observe(&s.record, c.syncServers(m, s.recordAt), c.now.Mono, m.absenceGrace())
 	}
 	s.change.Observe(c.now.Mono, c.needsSyncChange(m))
@@ -128,9 +128,9 @@ func (c *Core) rescheduleAfterSyncChange(m *master) {
 func (c *Core) adoptRecord(m *master, record syncrep.Record) {
 	s := &m.sync
 	if !s.record.On() {
-		s.asyncUntil = c.leasedUntil(m)
+		s.asyncUntil = c.leasedUntil(m) // until then, a proxy may acknowledge writes without replicas
 	}
-	c.acceptJoined(m, &record)
+	c.acceptJoined(m, &record) // a new member is no longer marked as lacking commands
 	s.attendance.Adopt(&s.record, &record, c.now.Mono)
 	s.record, s.recordAt = record, c.now.Mono
 	s.change.IsNeeded, s.emptiedRunID = false, ""
@@ -140,8 +140,8 @@ func (c *Core) adoptRecord(m *master, record syncrep.Record) {
 	c.markMasterChanged(m)
 	c.rescheduleAfterSyncChange(m)
 	m.eachInstance(c.requestInfoNow)
-	c.touch(m.link) // the reconnection delay depends on the mode
-	c.updateSDown(&m.instance)
+	c.touch(m.link)            // the reconnection delay depends on the mode
+	c.updateSDown(&m.instance) // syncDownTime depends on the record
 }
 
 // monitorMembers starts monitoring each member replica of the record, even one that the master has never listed to this
@@ -183,7 +183,7 @@ func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 			s.Info, s.Durable = &i.info, i.info.RunID == m.sync.durability.DurableRunID
 		}
 		if s.Info != nil && m.sdown {
-			s.Copy = m.copies.history.Locate(s.Info)
+			s.Copy = m.copies.history.Locate(s.Info) // ranks the copies if more than k members have restarted
 		}
 		return s
 	}
@@ -192,11 +192,12 @@ func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 	for _, r := range m.replicas {
 		s := describe(&r.instance)
 		s.Addr.Host = c.listedHost(m, r)
+		// Discarded means that it has flushed its data for a full sync that did not finish.
 		s.Discarded = s.Discarded || s.Info != nil && !r.record.Holds(s.Info, s.Info.ReplID) && !s.Info.Loading
 		s.Stopped = !r.connected() && r.link.refusals.Count > 0
 		s.Incomplete = c.isIncomplete(&r.instance)
 		s.StaleFile = r.hasOutdatedFiles()
-		s.Unwanted = c.candidateSetting(r) == names.CandidateNever && !r.process.doubt.stayedOut
+		s.Unwanted = c.candidateSetting(r) == names.CandidateNever && !r.process.doubt.stayedOut // it must leave the record
 		s.Rejecting, s.StoppedGroup = r.isRejecting(), r.process.doubt.rejections.StoppedGroup
 		s.FlushesEarly = r.process.fitness.EarlyFlush != ""
 		s.Stalled = slices.ContainsFunc(stalled, s.Addr.Same)
@@ -414,7 +415,8 @@ func (c *Core) joinsImmediately(m *master, r *replica) bool {
 }
 
 // checkSyncSetting returns the error reply if SENTINEL SET must not raise sync-replicas to k. Proxies hold all
-// commands while a setting cannot be met, so accepting it would cause an outage.
+// commands while a setting cannot be met, so accepting it would cause an outage. The obstacles are a cluster node, a peer
+// without the mode, too few promotable replicas and, while the mode is off, a server that has failed a test of testServer.
 //
 // Rule: SY-1.
 func (c *Core) checkSyncSetting(m *master, k int) error {
@@ -440,7 +442,7 @@ func (c *Core) applySyncSetting(m *master, before int) refusal.Reason {
 		m.options.SyncReplicas = before
 		return refusal.Quoted(err.Error())
 	}
-	m.sync.lowered = k < inForce
+	m.sync.lowered = k < inForce // peers learn that an operator wants the lower k
 	c.rescheduleAfterSyncChange(m)
 	return nil
 }

@@ -49,14 +49,14 @@ func (c *Core) decideSynchronously(d *decision, g *bestcopy.Group, want *failove
 		report.Rejection = replication.Reject(report.Candidate, d.Limits)
 	}
 	d.Server, d.Basis = d.sync.Server, bestcopy.BestAvailable
-	if d.sync.Basis <= syncrep.CatchingUp {
+	if d.sync.Basis <= syncrep.CatchingUp { // a choice has every acknowledged write, or is promoted only once it does
 		d.Basis = bestcopy.Current
 	}
-	if d.sync.Estimate {
+	if d.sync.Estimate { // no replication position supports the choice
 		d.Risk = bestcopy.Risk{IsEstimate: true}
 	}
 	switch {
-	case d.Action == bestcopy.Keep:
+	case d.Action == bestcopy.Keep: // the ordinary selection keeps the master, which still applies
 	case d.Server == bestcopy.None:
 		d.Action = bestcopy.Wait
 	default:

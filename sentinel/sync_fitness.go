@@ -78,7 +78,8 @@ func (c *Core) fitnessReply(i *instance, kind sendKind, v resp.Value) {
 	}
 }
 
-// unfitServer returns the first server that has failed a test and for which counts returns true, or nil.
+// unfitServer returns the first server that has failed a test and for which counts returns true, or nil. The
+// result explains a refused sync-replicas setting, withheld leases or a risk in the status.
 func (c *Core) unfitServer(m *master, counts func(*instance) bool) (unfit *diagnose.UnfitServer) {
 	m.eachServer(func(i *instance) {
 		f := &i.process.fitness

@@ -69,7 +69,7 @@ func (c *Core) reviewForgotten(m *master) {
 		return
 	}
 	for _, addr := range m.sync.forgotten {
-		if r := m.findReplica(addr); r != nil && m.infoEntryOf(r) == nil {
+		if r := m.findReplica(addr); r != nil && m.infoEntryOf(r) == nil { // the master no longer lists it
 			c.removeReplica(m, r)
 		}
 	}

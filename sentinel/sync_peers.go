@@ -47,7 +47,7 @@ func (c *Core) replyToNotice(in Request, m *master) {
 	// Only a known peer's notice is applied. An unknown Sentinel still gets the record in the reply,
 	// because it must not act as if the mode were off.
 	if p := m.findPeer(n.RunID); p != nil && p.countsAsVoter() {
-		p.sync.Request = n
+		p.sync.Request = n // mayVoteUnderRecord checks it when p requests a vote
 		c.applyNotice(p, &n)
 	}
 	own := c.notice(m)
@@ -86,7 +86,7 @@ func (c *Core) applyNotice(p *peer, n *syncrep.Notice) {
 		record.Members = slices.Clone(record.Members) // a trace's snapshot cannot hold slices that share memory
 		c.adoptRecord(m, record)
 	}
-	c.acceptRepairs(m, n)
+	c.acceptRepairs(m, n) // the forced full syncs that p has selected or seen finish
 	c.touch(&m.node)
 }
 
@@ -115,7 +115,7 @@ func (c *Core) sendNotice(p *peer) {
 	c.sendNow(&p.link.cmd, pending{kind: sendNotice, inst: &p.instance}, append([]string{"SENTINEL", "SYNC", p.of.name, "NOTICE"}, own.Words()...))
 }
 
-// noticeReply handles p's reply to a notice.
+// noticeReply handles p's reply to a notice. An error is kept, because it may show that p lacks the mode or denies the command.
 func (c *Core) noticeReply(p *peer, v resp.Value, sent pending) {
 	c.touch(&p.of.node)
 	if v.Kind == resp.Error {
@@ -124,7 +124,7 @@ func (c *Core) noticeReply(p *peer, v resp.Value, sent pending) {
 	}
 	if n, isValid := p.sync.NoteReply(v, p.runID, sent.sentAt); isValid {
 		c.applyNotice(p, &n)
-		c.reconsiderStrayReplicas(p.of)
+		c.reconsiderStrayReplicas(p.of) // repointing a server may have been waiting for this confirmation of the record
 	}
 }
 

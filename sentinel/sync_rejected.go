@@ -96,7 +96,7 @@ func (m *master) rejectingMember() *replica {
 }
 
 // repairRejecting selects the next repair, and starts it if this Sentinel leads it. It needs no
-// deadline, because stepSync runs every syncrep.NoticePeriod.
+// deadline, because stepSync runs every syncrep.NoticePeriod. A backoff spaces the repairs of a replica that keeps rejecting.
 func (c *Core) repairRejecting(m *master) {
 	plan, now := &m.sync.repair, c.now.Mono
 	r := c.planRepair(m)
@@ -106,7 +106,7 @@ func (c *Core) repairRejecting(m *master) {
 	}
 	plan.Select(r.info.RunID)
 	backoff := &r.process.doubt.rejections.Backoff
-	isDue := plan.Advance(c.leadsRepair(m), now)
+	isDue := plan.Advance(c.leadsRepair(m), now) // true once it has led without interruption for a delay
 	if !isDue || !backoff.Permits(now) || !c.ensureSafeToRepoint(m, r) {
 		return
 	}
@@ -160,7 +160,8 @@ func (m *master) repairedReplicas() (list []syncrep.Repaired) {
 	return list
 }
 
-// acceptRepairs applies the selected and the finished repairs in a peer's notice.
+// acceptRepairs applies the selected and the finished repairs in a peer's notice. A finished one clears r's marks,
+// unless r has rejected another command since.
 func (c *Core) acceptRepairs(m *master, n *syncrep.Notice) {
 	for _, r := range m.replicas {
 		// The peer's selection shows that r had stopped the group, which this Sentinel forgets in a restart.

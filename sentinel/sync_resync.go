@@ -70,7 +70,7 @@ func (c *Core) observeCopyIntegrity(r *replica) {
 	if !m.wantsSync() || in.Role != replication.Replica {
 		return
 	}
-	hasResynced := doubt.fullSyncs.Observe(in, r.infoText)
+	hasResynced := doubt.fullSyncs.Observe(in, r.infoText) // INFO shows a full sync, so earlier errors no longer count
 	doubt.rejections.ObserveLink(c.now.Mono, in.LinkUp, hasResynced, c.isIncomplete(&r.instance))
 	c.markLoneModuleFailures(m)
 	if !m.synchronous() {
@@ -79,14 +79,14 @@ func (c *Core) observeCopyIntegrity(r *replica) {
 
 	source := m.sourceReplicaOf(r)
 	follows := r.followsAddr(m.addr) || in.ReplID == m.sync.record.ReplID
-	skips := follows && !in.Version.CanFollow(m.process.Version)
+	skips := follows && !in.Version.CanFollow(m.process.Version)                  // its version lacks some of the master's commands
 	copiesGaps := in.Syncing && source != nil && c.isIncomplete(&source.instance) // a full sync from an incomplete replica
 	switch {
 	case skips || copiesGaps:
 		c.setIncomplete(&r.instance, true)
 	case in.Syncing && r.followsAddr(m.addr): // a full sync that no Sentinel had to force
 		doubt.resyncedAt = c.now.Mono
-	case doubt.resyncedAt != 0 && r.infoSentAt >= doubt.resyncedAt && in.LinkUp:
+	case doubt.resyncedAt != 0 && r.infoSentAt >= doubt.resyncedAt && in.LinkUp: // the full sync that began then has finished
 		c.acceptFullSync(r)
 	}
 }

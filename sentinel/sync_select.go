@@ -24,7 +24,7 @@ func (m *master) usesSyncRules() bool {
 	if m.synchronous() {
 		return true
 	}
-	keepsMaster := m.failover.kind == attempt.Dispute && m.disputedSince == never
+	keepsMaster := m.failover.kind == attempt.Dispute && m.disputedSince == never // no peer announces another master
 	return m.sync.target > 0 && keepsMaster && !m.sdown
 }
 
@@ -41,7 +41,7 @@ func (c *Core) selectSynchronously(m *master) {
 	lacksQuorum := f.kind == attempt.Dispute && m.isUnreachableOnlyHere()
 	prefersMaster := !f.kind.IsManual() && (!m.sdown || lacksQuorum) && !f.promotionWasSent
 	switch {
-	case f.sync.Restoring:
+	case f.sync.Restoring: // promoteMember has sent SLAVEOF NO ONE to the configured master
 		c.finishRestore(m)
 	case prefersMaster && m.mayKeepMaster(&servers[0]):
 		c.keepMaster(m, servers, late)
@@ -119,7 +119,7 @@ func (c *Core) keepMaster(m *master, servers []syncrep.Server, late bool) {
 	if next.On() && !next.SameContent(&s.record) {
 		c.logLine(event.LevelNotice, diagnose.SyncMembersChanged(m.name, &next))
 	}
-	c.confirmMaster(m)
+	c.confirmMaster(m) // ends the attempt, and announces the same address in its epoch
 	c.adoptRecord(m, next)
 }
 
@@ -162,6 +162,7 @@ func (c *Core) promoteMember(m *master, servers []syncrep.Server, late bool) {
 	d := c.decision(m)
 	// Later steps reuse this offset, because clients that bypass the proxies could otherwise keep raising it.
 	f.sync.NoteRequired(d.sync.Required)
+	// CatchingUp means that the chosen member does not have every acknowledged write yet, and Complete that it does.
 	if !c.syncCanPromote(d) || d.sync.Basis == syncrep.CatchingUp || c.maintenanceForbids(m, d) {
 		return
 	}
@@ -181,7 +182,7 @@ func (c *Core) promoteMember(m *master, servers []syncrep.Server, late bool) {
 	if f.forced {
 		basis = syncrep.Forced // without votes, proxies may still be acknowledging writes
 	}
-	f.sync.NoteChoice(basis, &chosen.info)
+	f.sync.NoteChoice(basis, &chosen.info) // verifyPromotion compares the promoted server with this
 	c.logSyncChoice(m, d)
 	if chosen.replica != nil {
 		c.selectForPromotion(m, chosen.replica)
@@ -207,7 +208,7 @@ func (c *Core) detachAndAwaitCatchUp(m *master, d *decision, servers []syncrep.S
 	if len(d.sync.Streaming) == 0 && !d.sync.Trails && !mayStream {
 		return false
 	}
-	for _, k := range d.sync.Streaming {
+	for _, k := range d.sync.Streaming { // the other members that still receive the old master's stream
 		if c.mayDetach(d.server(k)) {
 			c.detach(d.server(k), event.LevelNotice, "it cannot get ahead of the new master")
 		}
@@ -267,17 +268,17 @@ func (c *Core) logSyncChoice(m *master, d *decision) {
 		SkippedElection: f.forced, IsWaitOver: !f.manualOptions.force && c.syncWaitIsOver(m),
 	}
 	switch f.sync.Basis {
-	case syncrep.Forced:
+	case syncrep.Forced: // nothing shows that it has every acknowledged write
 		risk, line := p.Forced()
 		m.noteRisk(chosen.addr, risk)
 		c.logCoded(event.LevelWarning, event.Event{Code: event.LogSyncLossAccepted, Master: m.name, Epoch: uint64(f.epoch)}, line)
-	case syncrep.ColdStart:
+	case syncrep.ColdStart: // more than k members have restarted, and it has the best copy of those that respond
 		risk, line := p.ColdStart()
 		if p.IsColdStartRisky() {
 			m.noteRisk(chosen.addr, risk)
 		}
 		c.logCoded(event.LevelWarning, event.Event{Code: event.LogSyncColdStart, Master: m.name, Epoch: uint64(f.epoch)}, line)
-	case syncrep.DurableMaster:
+	case syncrep.DurableMaster: // the master has restarted with appendfsync always, so its file has every write
 		c.logLine(event.LevelWarning, p.DurableMaster())
 	}
 }

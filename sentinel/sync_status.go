@@ -22,7 +22,8 @@ import (
 // syncSettleTime is how long after a new record the master's INFO may still lack its members.
 const syncSettleTime = 2 * syncrep.RetryPause
 
-// syncStatus returns this Sentinel's view of m's synchronous mode.
+// syncStatus returns this Sentinel's view of m's synchronous mode, for SENTINEL SYNC and the log. The state is off,
+// activating (the guarantee is not yet known to hold), blocked (no writes are accepted) or active.
 //
 // Rule: SY-14.
 func (c *Core) syncStatus(m *master) status.SyncStatus {
@@ -55,7 +56,7 @@ func (c *Core) syncStatus(m *master) status.SyncStatus {
 		s.State, s.Reason = status.SyncActivating, diagnose.SyncUnconfirmed
 	}
 	s.Risk, s.NoSpare = c.syncRisk(m, members, s.Members)
-	s.Refusal = m.fleet.Refusal(c.now.Mono)
+	s.Refusal = m.fleet.Refusal(c.now.Mono) // why a proxy has recently reported that it refuses all commands
 	return s
 }
 
@@ -112,7 +113,7 @@ func (c *Core) leaseWithholdReason(m *master) syncrep.Withheld {
 // wantedSyncReplicas includes this Sentinel's own setting, which the combined target reflects only after the next stepSync.
 func (m *master) wantedSyncReplicas() int { return max(m.sync.target, m.options.SyncReplicas) }
 
-// withheldLeases adds to leaseWithholdReason the facts that describe its reason.
+// withheldLeases adds to leaseWithholdReason the facts that describe its reason, for the status and for lease replies.
 func (c *Core) withheldLeases(m *master) diagnose.WithheldLeases {
 	w := diagnose.WithheldLeases{Reason: c.leaseWithholdReason(m), Wanted: m.wantedSyncReplicas()}
 	switch w.Reason {
@@ -123,7 +124,7 @@ func (c *Core) withheldLeases(m *master) diagnose.WithheldLeases {
 		w.Unfit = c.unfitServer(m, func(i *instance) bool { return i.process.fitness.KillDenied && c.mayJoin(i) })
 		if w.IsMasterAvailable = m.mayKeepMaster(&servers[0]); w.IsMasterAvailable {
 			next := m.sync.record.Propose(w.Wanted, servers, m.sync.forgotten)
-			w.InSync = next.Holders(servers, 0)
+			w.InSync = next.Holders(servers, 0) // the replicas in sync that a record for the wanted k would have
 		}
 	case syncrep.WithheldRejectingMember:
 		w.Member = m.rejectingMember().name
@@ -176,12 +177,13 @@ func (c *Core) syncFailoverBlocked(m *master) diagnose.SyncWait {
 	if awaited := d.server(d.sync.Awaited); awaited != nil && awaited.replica != nil {
 		f.AwaitedName, f.AwaitedRejection = awaited.name, d.reportOf(awaited.replica).Rejection.String()
 	}
-	if forced := c.manualDecision(m, &failoverRequest{force: true}).chosen(); forced != nil {
+	if forced := c.manualDecision(m, &failoverRequest{force: true}).chosen(); forced != nil { // the server that FORCE would promote
 		f.Forced = c.replicaName(forced.addr)
 	}
 	return f.Wait()
 }
 
+// syncMembers pairs the record with the state in which d has found each member, so that a log line or dry run can list them.
 func (d *decision) syncMembers() diagnose.SyncMembers {
 	return diagnose.SyncMembers{Record: &d.m.sync.record, Assessment: d.sync.Assessment}
 }

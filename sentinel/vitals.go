@@ -12,7 +12,7 @@ func (c *Core) Vitals() status.Vitals {
 	}
 	v.Problems = c.publicProblems(c.processFindings())
 	if len(c.masters) > 0 {
-		v.Group, v.Announced = c.adviceGroup(c.masters[0]), c.ownName(c.masters[0])
+		v.Group, v.Announced = c.adviceGroup(c.masters[0]), c.ownName(c.masters[0]) // the first master represents the deployment
 	}
 	v.Tilts = uint64(c.tilts)
 	if c.tilt {
