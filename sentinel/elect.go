@@ -79,7 +79,7 @@ func (c *Core) stepElection(m *master) {
 		case m.odown:
 		// The master has moved, or is stuck in a switchover, without an election.
 		case c.adoptSuccessorSince(m) != never, c.switchoverStuckSince(m) != never, m.cutOverSince() != never:
-			if !m.belongsToCluster() {
+			if !m.belongsToCluster() { // a cluster's switch is adopted by an Automatic attempt (see onlyFollows)
 				kind = attempt.Adoption
 			}
 		// The master is up, but a new epoch must confirm it, or change the members that its synchronous record lists.
@@ -216,7 +216,7 @@ func (c *Core) startAttempt(m *master, kind attempt.Kind) {
 	c.endRepointing(m)
 	epoch := c.advanceEpoch(m)
 	invariant.That(epoch > m.configEpoch, "E-60", "starting a failover of %s in epoch %d, but its config epoch is %d", m.name, epoch, m.configEpoch)
-	c.markMasterChanged(m)
+	c.markMasterChanged(m) // one disk write saves the master and the new epoch
 	m.election.NoteAttempt(c.now.Mono)
 	// Which replicas follow m is normally recorded at SDOWN. Without one, as in a manual failover, that record is outdated.
 	if !m.sdown {
@@ -238,10 +238,10 @@ func (c *Core) openElection(m *master) {
 	f.voteSeq = c.seq
 	c.recordVote(m, c.self(), f.epoch)
 	for _, p := range m.peers {
-		p.peerOpinion.startElection()
+		p.peerOpinion.startElection() // discards its reply from the previous epoch
 	}
 	for _, r := range m.replicas {
-		c.touch(&r.instance)
+		c.touch(&r.instance) // replicas are polled faster during an attempt
 	}
 	f.voters = m.voters()
 	// During discovery, Sentinels that only peers know are voters too. A majority of the known ones may not be a
@@ -250,7 +250,7 @@ func (c *Core) openElection(m *master) {
 		reported, _ := c.takeCensus(m)
 		f.voters = max(f.voters, reported)
 	}
-	c.awaitWrite(m)
+	c.awaitWrite(m) // counts the votes again once the own vote is on disk
 	c.touch(&m.instance)
 	c.touch(&m.node)
 }
@@ -329,7 +329,7 @@ func (c *Core) countVotes(m *master) {
 		return
 	}
 	if f.kind.IsManual() {
-		c.decideManualElection(m)
+		c.decideManualElection(m) // it waits, tries a new epoch, aborts, or continues without the votes
 		return
 	}
 	switch {
@@ -365,6 +365,7 @@ func (c *Core) countDue(m *master) time.Duration {
 }
 
 // endLostElection ends an attempt that cannot be won. The random backoff keeps rivals from splitting the votes again.
+// It is longer if a voter has withheld its vote, because that voter is still locked to another candidate.
 //
 // Rule: E-37.
 func (c *Core) endLostElection(m *master) {

@@ -115,7 +115,7 @@ func (c *Core) setConfigEpoch(m *master, epoch quorum.Epoch) {
 	invariant.That(epoch > m.configEpoch, "E-60", "new config epoch of %s is %d, not above the previous %d", m.name, epoch, m.configEpoch)
 	invariant.That(epoch <= c.epoch, "S-5", "new config epoch of %s is %d, above the current epoch %d", m.name, epoch, c.epoch)
 	m.configEpoch = epoch
-	m.confirmAddr()
+	m.confirmAddr() // the address is no longer only a seed from the configuration file
 	if m.wantsSync() {
 		c.rescheduleAfterSyncChange(m)
 	}

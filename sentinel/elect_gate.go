@@ -33,7 +33,7 @@ func (c *Core) answerVoteRequest(v voteRequest) {
 	p := m.queryingPeer(v.client, v.candidate)
 	// The peer's later requests are read only after this reply is sent, and one of them may be for a vote.
 	if p != nil && c.seq > c.durableSeq {
-		if p.link.voteReplyGate <= c.durableSeq {
+		if p.link.voteReplyGate <= c.durableSeq { // otherwise the link is listed already
 			c.voteReplyGates = append(c.voteReplyGates, p.link)
 		}
 		p.link.voteReplyGate = c.requiredSeq

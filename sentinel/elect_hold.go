@@ -138,7 +138,7 @@ func (c *Core) acknowledge(in Request) {
 		c.receiveHostStatus(in.ID, m, string(in.Args[4]), in.Args[5])
 		return
 	}
-	if len(in.Args) > 3 && !isLocal(in) {
+	if len(in.Args) > 3 && !isLocal(in) { // only the marker of a forwarded request may follow the name
 		c.replyError(in.ID, "ERR syntax error")
 		return
 	}
@@ -147,7 +147,7 @@ func (c *Core) acknowledge(in Request) {
 	c.touch(&m.node)
 	w := &ackWaiter{id: in.ID}
 	c.forwardToPeers(w, m, in, forwarding.Command{Kind: forwarding.Ack})
-	c.awaitAcks(w)
+	c.awaitAcks(w) // replies once the peers have confirmed, or after a timeout
 }
 
 // uncountLastSwitch exempts the last switch from the failover limit, once a peer has reported that it was a failback.

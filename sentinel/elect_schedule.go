@@ -31,11 +31,11 @@ func (c *Core) planElection(m *master) time.Duration {
 	waitsForServers := need.prospect == quorum.AwaitsBestCopy || need.prospect == quorum.AwaitsMembers
 	if mayReplace && !waitsForServers {
 		c.logPause(m)
-		if facts.PeersAudible == farAway {
+		if facts.PeersAudible == farAway { // a higher-ranked peer's request may be queued behind a delayed reply
 			c.awaitVoteRequests(m)
 		}
 	}
-	if facts.PeersBusy {
+	if facts.PeersBusy { // a peer whose vote is needed has too many elections to reply to
 		c.queueElection(m)
 	}
 	return facts.Schedule().Start
@@ -65,9 +65,9 @@ func (c *Core) noteProgress(m *master, prospect quorum.Prospect) {
 type electionNeed struct {
 	purpose          quorum.Purpose
 	prospect         quorum.Prospect
-	since            time.Duration
-	policyUntil      time.Duration
-	bestCopyDeadline time.Duration
+	since            time.Duration // when the election became necessary
+	policyUntil      time.Duration // the end of a hold such as maintenance or failover-limit
+	bestCopyDeadline time.Duration // the end of the wait for a missing server that may have better data
 }
 
 // electionNeed returns whether m needs an election, since when, and whether one could succeed. A master that is down,
@@ -77,7 +77,7 @@ type electionNeed struct {
 // Rule: E-80, G-47, G-81, G-83, P-28, SY-8.
 func (c *Core) electionNeed(m *master) electionNeed {
 	need := electionNeed{purpose: quorum.ReplaceMaster, policyUntil: never}
-	if m.odown && !c.onlyFollows(m) {
+	if m.odown && !c.onlyFollows(m) { // ODOWN is no reason if the Sentinels may only follow a cluster's own switch
 		need.since, need.policyUntil = m.odownSince, c.heldUntil(m)
 	} else {
 		need.since = max(m.disputedSince, c.adoptSuccessorSince(m), c.switchoverStuckSince(m), m.cutOverSince())

@@ -50,7 +50,7 @@ func (c *Core) decideVote(m *master, epoch quorum.Epoch, candidate quorum.RunID)
 		c.markMasterChanged(m)
 		c.awaitWrite(m)
 		c.recordVote(m, candidate, epoch)
-		m.election.votedForOther = m.election.votedForOther || candidate != c.self()
+		m.election.votedForOther = m.election.votedForOther || candidate != c.self() // it may promote a replica
 		c.yieldToCandidate(m, candidate)
 	}
 	c.touch(&m.node)

@@ -53,6 +53,7 @@ func (c *Core) rosterReply(p *peer, v resp.Value, askedAt time.Duration) {
 
 // rosterPeer collects the facts about p that decide whether it, or another peer, may be removed. A displaced peer is one at
 // whose address another process replies. It need not become SDOWN, so only its last hello shows how long it has been dead.
+// Reaches holds the Sentinels that p lists as up; see requestRoster.
 func (c *Core) rosterPeer(p *peer) roster.Peer {
 	now := c.now.Mono
 	facts := roster.Peer{
@@ -148,6 +149,7 @@ func (r *replica) isInSync() bool {
 	return hasCurrentInfo && r.role == replication.Replica && r.info.LinkUp && !r.isStray() && !r.of.lags(r)
 }
 
+// replicasInSync returns how many replicas count toward expected-replicas.
 func (m *master) replicasInSync() (n int) {
 	for _, r := range m.replicas {
 		if r.isInSync() {

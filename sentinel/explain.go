@@ -48,7 +48,7 @@ func (c *Core) Explanation(name string) (status.Explanation, bool) {
 	}
 	x.Verdict, x.Sentence = c.verdict(m)
 	x.Ready = x.Verdict == status.VerdictReady
-	x.Service = c.serviceFacts(m, x.Ready)
+	x.Service = c.serviceFacts(m, x.Ready) // whether m serves writes and, if not, why
 	if best := c.decision(m).chosen(); best != nil && m.failover.state == stateNone {
 		x.WouldPromote = c.replicaName(best.addr)
 	}

@@ -68,7 +68,8 @@ func (c *Core) rootCause(m *master) refusal.Reason {
 	return nil
 }
 
-// replicationLinks returns a reason for each replica that responds but does not replicate from a working master.
+// replicationLinks returns a reason for each replica that responds but does not replicate from a working master. While
+// the master is down, loading, unreachable or failing over, there is none, because the fault is not the replica's.
 func (e explainer) replicationLinks() (reasons []status.Reason) {
 	for _, r := range e.m.replicas {
 		if e.c.hasBrokenLink(r) {

@@ -13,7 +13,7 @@ import (
 
 // loading reports whether the master replies, but only with LOADING. That counts as
 // up for failure detection. Its last INFO may predate the restart, so a LOADING reply
-// to PING counts too.
+// to PING counts too. Explanations and findings use this to show that such a master does not serve clients.
 func (m *master) loading() bool {
 	return !m.sdown && (m.info.Loading || m.link.openProblems.IsActive(problems.State, "LOADING"))
 }
@@ -55,7 +55,7 @@ func (m *master) impairment() refusal.Reason {
 	return nil
 }
 
-// hasTLSFailure reports whether a TLS error currently prevents connections to i.
+// hasTLSFailure reports whether a TLS error currently prevents connections to i, which verdicts and findings then name as the cause.
 func (i *instance) hasTLSFailure() bool {
 	return i.link.openProblems.IsActive(problems.Connect, connerr.TLSWord) && i.link.failure.Fault == status.FaultTLS
 }

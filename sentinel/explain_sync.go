@@ -19,6 +19,7 @@ import (
 const syncStuckAfter = 3 * time.Second
 
 // isSyncImpaired reports whether proxies accept no writes for m: the mode is not active, or the servers refuse their logins.
+// If that lasts, it is a finding. Meanwhile, the failure of a proxy is treated as a symptom of it.
 func (c *Core) isSyncImpaired(m *master) bool {
 	return m.wantsSync() && diagnose.IsSyncImpaired(c.syncReport(m), m.fleet.AllRefuse(c.now.Mono))
 }
@@ -71,11 +72,11 @@ func (c *Core) addSyncFindings(m *master, found *diagnose.List) {
 	}
 	for _, r := range m.replicas {
 		if r.isRejecting() {
-			mayBeRepaired := r.process.doubt.rejections.StoppedGroup || m.sync.isMember(r.addr)
+			mayBeRepaired := r.process.doubt.rejections.StoppedGroup || m.sync.isMember(r.addr) // by a forced full sync
 			g.Rejecting = append(g.Rejecting, diagnose.RejectingReplica{Subject: c.subject(&r.instance), MayBeRepaired: mayBeRepaired})
 		}
 	}
-	for _, p := range m.peers {
+	for _, p := range m.peers { // finds the peers whose sync-replicas differs from this Sentinel's
 		if k := p.sync.Setting.Replicas; p.sync.HasSetting && p.countsAsVoter() && !p.sdown && k != s.Setting {
 			g.Differing = append(g.Differing, diagnose.PeerSyncSetting{Subject: c.subject(&p.instance), Replicas: k})
 			g.Advice = c.adviceGroup(m)

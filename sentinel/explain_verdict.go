@@ -102,14 +102,15 @@ func (c *Core) electionStart(m *master) diagnose.ElectionStart {
 	return diagnose.ElectionStart{IsBlocked: at >= farAway, In: max(at, c.now.Mono) - c.now.Mono}
 }
 
-// notReadyReason describes why a failover could not succeed if m went down now, or returns "".
+// notReadyReason describes why a failover could not succeed if m went down now, or returns "". The overview shows it.
 func (c *Core) notReadyReason(m *master) string {
 	readiness := c.readiness(m)
 	return readiness.Obstacle()
 }
 
 // readiness gathers the facts that decide whether a failover could succeed if m went down now. It runs for every
-// overview, so it builds a text only for a condition that holds.
+// overview, so it builds a text only for a condition that holds. With strict-durability, a vote counts only once it is
+// saved, so the peers that cannot write their state file (UnsavedPeers) reduce the available votes.
 //
 // Rule: O-32.
 func (c *Core) readiness(m *master) diagnose.Readiness {
@@ -138,7 +139,7 @@ func (c *Core) readiness(m *master) diagnose.Readiness {
 	return r
 }
 
-// countDownReports counts the Sentinels that report m down, including this one.
+// countDownReports counts the Sentinels that report m down, including this one. Operators see it next to the quorum.
 func (c *Core) countDownReports(m *master) int {
 	n := m.countPeersThat(func(p *peer) bool { return p.reportsDown(c) })
 	if m.sdown {

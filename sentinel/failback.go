@@ -42,22 +42,22 @@ func (c *Core) stepFailback(m *master) {
 	if m.options.FailbackAfter == 0 {
 		return
 	}
-	m.rememberPriorities()
+	m.rememberPriorities() // a replica's INFO no longer shows its priority once it is the master
 	c.requestMasterPriority(m)
 	if c.inMaintenance(m) || m.failover.state != stateNone {
-		s.BusyAt = now
+		s.BusyAt = now // restarts the wait for a stable group
 	}
 	for _, r := range m.replicas {
 		c.trackReadiness(r)
 	}
 	if !c.hasBetterServer(m) && failback.HasProvenStable(m.options.FailbackAfter, now-max(m.switched.at, m.monitoredSince)) {
-		s.Attempts = 0
+		s.Attempts = 0 // the preferred master has lasted, so the wait after its next failure is not lengthened
 	}
 	// A hold from 0.6.0 names no process, so it lasts until the next restart from now.
 	if hold := m.failbackHold(); hold.Epoch != 0 && len(hold.RunIDs) == 0 && c.failbackTarget(m) != nil {
 		m.holdPresentServers(hold.Epoch)
 		m.invalidateSaved()
-		c.markChangedAdvisory()
+		c.markChangedAdvisory() // saves the hold with a write for which nothing waits
 	}
 	target := c.dueFailback(m)
 	if target == nil {
@@ -80,11 +80,12 @@ func (c *Core) failbackRank(m *master) (rank int) {
 }
 
 // trackReadiness records since when r has been a fit failback target without interruption, which must last for failback-after.
+// r must outrank the master, be promotable and in sync, and have no disk problem, because the move is optional.
 func (c *Core) trackReadiness(r *replica) {
 	by, isCertain := c.outranksMaster(r)
 	isReady := by != replication.NoCriterion && isCertain && c.isSwitchoverCandidate(r) && c.isFitForMove(r)
 	if r.readiness.Observe(isReady, r.runID, c.now.Mono) {
-		c.touch(&r.instance)
+		c.touch(&r.instance) // its INFO period depends on its readiness (see mayFailBack)
 	}
 }
 
@@ -163,16 +164,16 @@ func (c *Core) startFailback(p *preparation, obstacle refusal.Reason) {
 	if target == nil || !target.addr.Same(p.want.to) {
 		return // something has changed, or a peer was first
 	}
-	m.failback.Refusal = refusal.Text(obstacle)
+	m.failback.Refusal = refusal.Text(obstacle) // for explanations
 	if obstacle != nil {
 		c.logRoleChangeError(&m.instance, "is not the preferred server, but a coordinated failover is not possible", obstacle.String())
 		return
 	}
-	m.failback.CountAttempt()
+	m.failback.CountAttempt() // lengthens the wait before the next failback
 	by, _ := c.outranksMaster(target)
 	c.logCoded(event.LevelNotice, event.Event{Code: event.LogFailback, Master: m.name},
 		fmt.Sprintf("Starting a failback of '%s' to %s, which ranks above the master by %s", m.name, target.name, by))
-	p.useDefaultTimeout(target)
+	p.useDefaultTimeout(target) // limits the pause of the writers
 	c.startRequested(m, p.want)
 	m.openReport.SetCause(outage.CauseFailback)
 }
@@ -189,7 +190,7 @@ func (c *Core) holdIfPlanned(m *master, successor *replica, isPlanned bool) {
 		isPlanned = m.failover.kind.IsManual()
 	}
 	if m.failover.manualOptions.failback {
-		m.failback.epoch = m.failover.epoch
+		m.failback.epoch = m.failover.epoch // a failback needs no hold, and its epoch exempts it from failover-limit
 	} else if m.options.FailbackAfter > 0 && isPlanned {
 		m.holdPresentServers(uint64(m.failover.epoch))
 	}
@@ -237,7 +238,7 @@ func (c *Core) handleFailbackReply(p *peer, v resp.Value) {
 	m.failback.Attempts = max(m.failback.Attempts, reported.Attempts)
 	if reported.Epoch == m.configEpoch && m.failback.epoch != m.configEpoch {
 		m.failback.epoch = m.configEpoch
-		m.uncountLastSwitch()
+		m.uncountLastSwitch() // the switch was a failback, which does not count toward failover-limit
 	}
 	if reported.Hold.Epoch > m.failbackHold().Epoch {
 		m.options.FailbackHold = reported.Hold.String()

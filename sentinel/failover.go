@@ -130,10 +130,10 @@ func (c *Core) stepFailover(m *master) {
 func (c *Core) stepSelection(m *master) {
 	f := &m.failover
 	for _, r := range m.replicas {
-		c.redialForSelection(r, f.electedAt)
+		c.redialForSelection(r, f.electedAt) // the usual delay before a redial would outlast the selection
 	}
 	switch {
-	case c.awaitCandidate(m):
+	case c.awaitCandidate(m): // the best replica must reply during this selection before it is promoted
 	case m.abortsOnRecovery() && m.sdown && c.now.Mono < c.retryEnd(m): // the master may yet reply
 	case m.usesSyncRules():
 		if !c.awaitCatchUp(m) {
@@ -143,7 +143,7 @@ func (c *Core) stepSelection(m *master) {
 		c.resolveDispute(m)
 	case m.cutOverTarget() != nil && !f.promotionWasSent && !f.kind.IsManual():
 		c.followCutOver(m, m.cutOverTarget())
-	case c.onlyFollows(m) || f.kind.Adopts():
+	case c.onlyFollows(m) || f.kind.Adopts(): // onlyFollows: the Sentinels may only follow a cluster's own switch
 		c.selectSuccessor(m)
 	case c.awaitCatchUp(m):
 	default:
@@ -211,7 +211,8 @@ func (c *Core) becomeLeader(m *master) {
 }
 
 // checkLeadership checks that this Sentinel is still the leader. It runs before each promotion, because a stall or a
-// partition since the election may have let the voters elect another one.
+// partition since the election may have let the voters elect another one. Held allows the promotion and Unproven delays it.
+// Superseded (by another leader or configuration) and Expired (the votes are too old) end the attempt.
 //
 // Rule: E-34, E-42, E-60, E-64.
 func (c *Core) checkLeadership(m *master) promotion.Leadership {
@@ -329,7 +330,7 @@ func (c *Core) selectForPromotion(m *master, r *replica) {
 	invariant.That(f.promoted == nil, "E-53", "selected %s while another replica is selected", r.name)
 	invariant.That(r.connected() && !r.sdown, "B-711", "selected %s, which is unreachable", r.name)
 	invariant.That(r.info.Priority != 0 || r.role == replication.Master, "B-711", "selected %s, which has priority 0", r.name)
-	c.logShortfall(m, r)
+	c.logShortfall(m, r) // warns if a manual failover promotes r before it has caught up
 	c.event(event.SelectedSlave, &r.instance, "")
 	r.promoted = true
 	f.promoted = r
@@ -370,12 +371,12 @@ func (c *Core) sendPromotion(m *master) {
 	case f.kind.Coordinates():
 		c.beginSwitchover(m)
 	default:
-		c.sendOrder(&r.instance, replication.Addr{})
+		c.sendOrder(&r.instance, replication.Addr{}) // the zero address means SLAVEOF NO ONE
 		f.promotionWasSent = true
 	}
 	f.sentAt, f.polls = c.now.Mono, 0
 	f.mustResendAlone, f.refusalText = false, ""
-	r.promotionSent = sentPromotion{at: c.now.Mono, on: r.link.cmd.id, runID: r.runID}
+	r.promotionSent = sentPromotion{at: c.now.Mono, on: r.link.cmd.id, runID: r.runID} // to detect a reconnection or restart
 	// An INFO in flight was requested before the promotion and cannot confirm it, so another one is sent.
 	r.infoPoll.stopWaiting()
 	r.infoPoll.request()
@@ -391,7 +392,7 @@ func (c *Core) sendPromotion(m *master) {
 // Rule: B-530, E-52, E-53, E-60, S-6, G-19.
 func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 	f := &m.failover
-	c.acceptLatePromotion(m, r)
+	c.acceptLatePromotion(m, r) // selects r again if it was abandoned but has become a master after all
 	if !r.promoted || f.state != stateWaitPromotion || askedAt < f.sentAt {
 		return
 	}
@@ -419,7 +420,7 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 		c.endAttempt(m)
 		return
 	}
-	if !f.kind.Coordinates() && !c.mayConfirm(m, r) {
+	if !f.kind.Coordinates() && !c.mayConfirm(m, r) { // r has restarted, or is late and another leader may have been elected
 		return
 	}
 	if m.synchronous() && !c.verifyPromotion(m, &r.instance) {
@@ -427,7 +428,7 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 		return
 	}
 	if f.kind.Coordinates() && c.checkLeadership(m) == promotion.Held {
-		c.persistSwitchover(m)
+		c.persistSwitchover(m) // r rewrites its configuration file first, and a later INFO returns here
 		return
 	}
 	if f.kind.Coordinates() || f.switchover.IsRewritingConfig {
@@ -443,16 +444,17 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 // Rule: B-530, E-40.
 func (c *Core) announcePromotion(m *master, r *replica) {
 	f := &m.failover
-	c.scheduleEpochBumps(m, r)
-	m.copies.history.Observe(&r.info, bestcopy.Promotion)
-	c.holdIfPlanned(m, r, f.kind.IsPlanned())
+	c.scheduleEpochBumps(m, r)                            // after a cluster TAKEOVER, so that the old master cannot reclaim its slots
+	m.copies.history.Observe(&r.info, bestcopy.Promotion) // r's data is now the group's data
+	c.holdIfPlanned(m, r, f.kind.IsPlanned())             // keeps a failback from undoing an operator's choice
 	c.setConfigEpoch(m, f.epoch)
 	c.enterFailoverState(m, stateReconfSlaves)
 	if m.synchronous() {
-		c.recordPromotion(m, &r.instance, f.sync)
+		c.recordPromotion(m, &r.instance, f.sync) // the record of the members now has r as its master
 	}
 	m.lastPromotion = promotedConfig{f.epoch, c.seq, c.now.Mono}
 	c.awaitWrite(m) // the vote requests stop once the configuration is on disk
+	// Clients are given r's address from here on, once it is saved.
 	c.publishView(m)
 	c.event(event.PromotedSlave, &r.instance, "")
 	c.simulateCrash(afterPromotion)

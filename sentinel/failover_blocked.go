@@ -25,7 +25,7 @@ func (c *Core) listAndAwaitBlockedClients(m *master) bool {
 		return false
 	case b.IsDecided:
 		return false
-	case !m.connected(), b.ListedOn == m.link.cmd.id:
+	case !m.connected(), b.ListedOn == m.link.cmd.id: // waits for a connection, or for the reply to CLIENT LIST
 		return true
 	case b.ListedOn != 0:
 		c.disconnectUnlisted(m, "the connection closed during CLIENT LIST")

@@ -70,21 +70,21 @@ func (c *Core) awaitCatchUp(m *master) bool {
 	if r == nil || membersDecide || r.role == replication.Master || w.Target.Missing(&r.info) == 0 {
 		return false
 	}
-	w.RecordProgress(&r.info, c.now.Mono)
+	w.RecordProgress(&r.info, c.now.Mono) // progress extends the time limit of the selection
 	inTime := c.now.Mono < c.catchUpEnd(m)
 	gone := m.whyCannotCatchUp(r)
 	switch {
-	case inTime && (gone == refusal.NoExcuse || w.IsReceiving(&r.info)):
+	case inTime && (gone == refusal.NoExcuse || w.IsReceiving(&r.info)): // a dead master's last data may still be arriving
 		if w.Continue(f.stateSince, c.now.Mono) {
 			c.requestInfoNow(&r.instance)
 		}
 		return true
 	case gone != refusal.NoExcuse && f.manualOptions.to.Port == 0 && c.anyCaughtUp(m):
 		c.logLine(event.LevelNotice, m.shortfall(r).Skipped(r.describe(c)))
-		r.tried = true
+		r.tried = true // excludes r, which the operator has not named, in favor of a replica that has caught up
 		return c.awaitCatchUp(m)
 	case gone != refusal.NoExcuse:
-		w.Excuse = gone
+		w.Excuse = gone // r is promoted anyway, with a warning from logShortfall
 	case f.manualOptions.force:
 		w.Excuse = refusal.Forced
 	default:

@@ -14,6 +14,7 @@ import (
 // Rule: E-82, E-83.
 
 // isClusterNode reports whether i is a Redis Cluster node, by its INFO or because it is monitored as part of a shard.
+// Such a node is never sent SLAVEOF, because its cluster assigns the roles.
 func (i *instance) isClusterNode() bool { return i.info.Cluster || i.of.shard != nil }
 
 // belongsToCluster reports whether m is known to be a cluster node. Until m has replied to INFO, all the replicas that have

@@ -21,7 +21,8 @@ import (
 // switchoverInfoPeriod is the master's INFO period during a switchover (G-18).
 const switchoverInfoPeriod = 100 * time.Millisecond
 
-// awaitsSwitchover reports whether this Sentinel has begun a switchover whose result is not known yet.
+// awaitsSwitchover reports whether this Sentinel has begun a switchover whose result is not known yet. Meanwhile, both
+// servers are polled faster. At other times, replies to the commands of a switchover are outdated and ignored.
 func (f *failover) awaitsSwitchover() bool {
 	return f.kind.Coordinates() && f.state == stateWaitPromotion
 }
@@ -125,7 +126,7 @@ func (c *Core) handleSwitchoverReply(m *master, v resp.Value) {
 // Rule: G-20, G-21.
 func (c *Core) applyInfoToSwitchover(m *master, askedAt time.Duration) {
 	f := &m.failover
-	c.recordCatchUpTarget(m, askedAt)
+	c.recordCatchUpTarget(m, askedAt) // a plain manual failover also waits for the master's offset
 	if f.awaitsSwitchover() {
 		// An earlier INFO may predate the command.
 		if askedAt >= f.sentAt && f.switchover.ObserveInfo(m.role, &m.info) {
@@ -150,7 +151,7 @@ func (c *Core) persistSwitchover(m *master) {
 	f := &m.failover
 	r := f.promoted
 	if f.switchover.Step != switchover.Promoting { // that step includes the rewrite
-		c.sendOrder(&r.instance, replication.Addr{})
+		c.sendOrder(&r.instance, replication.Addr{}) // r is a master already, but a promotion includes CONFIG REWRITE
 	}
 	f.kind, f.switchover.IsRewritingConfig = attempt.Manual, true
 	f.promotionWasSent, f.sentAt = true, c.now.Mono
@@ -173,7 +174,7 @@ func (f *failover) switchoverDeadline() time.Duration {
 func (c *Core) stepSwitchover(m *master) {
 	f := &m.failover
 	r := f.promoted
-	f.switchover.ObserveRoundTrip(max(r.link.rtt, m.link.rtt))
+	f.switchover.ObserveRoundTrip(max(r.link.rtt, m.link.rtt)) // slow round trips extend the deadline
 	gone := r.sdown || !r.connected() && r.link.refusals.LastAt > f.sentAt
 	hasMasterSwitched := m.role == replication.Replica && m.info.Failover == replication.NoFailover && m.infoAt > f.sentAt
 	switch {
@@ -207,7 +208,7 @@ func (c *Core) continueSwitchover(m *master) {
 		c.pauseWriters(m, pending{})
 	}
 	switch {
-	case f.mustResendAlone:
+	case f.mustResendAlone: // the replica has refused its promotion in a transaction
 		c.promoteAlone(m)
 	case !h.IsAccepted || c.now.Mono < h.MinPauseEnd: // the master has not replied, or active writers may not have blocked yet
 	case h.Step == switchover.Demoting:
