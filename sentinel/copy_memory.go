@@ -150,11 +150,12 @@ func (c *Core) observeMaster(m *master) {
 	}
 	// From here on, History.Pending says whether the restart is unchecked.
 	p.Unchecked, p.WasReplica = false, false
-	c.recordRisk(m, m.addr) // a master that is promoted again causes no switch
+	// A switch reports what a promotion may have lost. A failover that selects the master's own server causes none.
+	c.recordRisk(m, m.addr)
 	switch {
 	case memory.history.Pending == 0:
 		memory.last = replication.ProcessOf(in)
-		c.observeWrites(m)
+		c.observeWrites(m) // checks whether a new process lacks writes of its predecessor
 	case memory.first.RunID != in.RunID:
 		memory.first = replication.ProcessOf(in)
 	}

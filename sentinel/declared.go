@@ -93,6 +93,7 @@ func (c *Core) removeUndeclaredPeer(m *master, isSettled bool) {
 	for _, p := range m.peers {
 		var reason string
 		// With a count, only its rule removes a peer. The list does not check what the other Sentinels know.
+		// That rule ignores isSettled, because a failover may be waiting for the smaller majority.
 		hasCount := m.expectedSentinels() > 0
 		switch {
 		case hasCount && c.isReplacedPeer(p):

@@ -145,6 +145,7 @@ func (c *Core) electionFacts(m *master, need electionNeed) quorum.Candidacy {
 	e := &m.election
 	voteOpen := m.ballot.Unfinished(m.configEpoch) && m.ballot.Vote != ""
 	candidate := m.findPeer(string(m.ballot.Vote))
+	// A vote that cannot finish would end the leases, so E-16 withholds even the first attempt, but only in asynchronous mode.
 	hasProxies := !m.wantsSync() && m.usesLeases()
 	facts := quorum.Candidacy{
 		Purpose: need.purpose, Since: need.since, Timing: m.timing(c),

@@ -120,7 +120,7 @@ func (c *Core) stepFailover(m *master) {
 		c.reconfigure(m)
 	}
 	if f.state == stateNone && m.repointUntil != never {
-		c.repointRemaining(m)
+		c.repointRemaining(m) // the last failover ended before all replicas followed the new master
 	}
 }
 

@@ -235,7 +235,8 @@ func (c *Core) dryRunReply(p *preparation, target *replica, refused, obstacle re
 }
 
 // useDefaultTimeout limits the pause of the writers for a request without TIMEOUT. The limit is normally below down-after,
-// because a peer whose hello blocks on the paused master would otherwise mark it SDOWN.
+// because a peer whose hello blocks on the paused master would otherwise mark it SDOWN. A target that refuses REPLCONF
+// acknowledges only once a second, so it gets 2 s regardless of down-after.
 func (p *preparation) useDefaultTimeout(target *replica) {
 	p.want.timeout = switchover.DefaultTimeout(p.of.downAfter, p.refusesAck(target))
 }

@@ -80,7 +80,7 @@ func (c *Core) publicProblems(found diagnose.List) status.Problems {
 
 // upstreamVoters counts the voting peers that are not known to run gosentinel. They are treated as Redis Sentinel, which
 // lacks gosentinel's safeguards, such as maintenance and failover-limit. Enough of them can elect a leader and fail
-// over despite those.
+// over despite those, so the count is used in findings and to refuse MAINTENANCE ON without FORCE.
 func (m *master) upstreamVoters() int {
 	return m.countPeersThat(func(p *peer) bool { return p.countsAsVoter() && !p.link.isGosentinel })
 }

@@ -286,7 +286,8 @@ type Access struct{ LoginRequired bool }
 
 func (Access) isInput() {}
 
-// acceptsAnonymous reports whether a client can send commands without a password.
+// acceptsAnonymous reports whether a client can send commands without a password. That is a finding only if hellos are
+// signed, because such a client can reconfigure this Sentinel without knowing the hello secret.
 //
 // Rule: G-9.
 func (c *Core) acceptsAnonymous() bool {

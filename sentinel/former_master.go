@@ -139,6 +139,7 @@ func (c *Core) mayDisconnectClients(m *master, r *replica) bool {
 	if c.awaitsLeader(m) {
 		return false
 	}
+	// Behind a stalled disk write, CLIENT KILL would be delayed, and these checks could be outdated when it is sent.
 	stable := m.failover.state == stateNone && m.connected() && c.isHealthyMaster(m) && !c.disk.Blocking
 	return stable && c.isConfirmedByMajority(m) && !c.awaitsLaggard(m, r)
 }

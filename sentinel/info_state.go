@@ -49,7 +49,8 @@ func (m *master) forgetReportedRole(now time.Duration) {
 	m.role, m.roleSince, m.upstreamSince = replication.Master, now, now
 }
 
-// infoLost allows another INFO, because the connection has closed before the reply.
+// infoLost allows another INFO, because the connection has closed before the reply. The query is due as soon as
+// there is a new connection, instead of a full period after the lost one.
 func (s *infoState) infoLost() {
 	s.infoPoll.stopWaiting()
 	s.infoQueriedAt = never

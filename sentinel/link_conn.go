@@ -256,7 +256,8 @@ func (c *Core) closeLink(l *link) {
 }
 
 // reconnectLink closes both connections and has them redialled in this step. It is for a caller that must abandon the present
-// connections, as after a timeout or a change of IP, and cannot wait for the usual interval between dials.
+// connections, as after a timeout or a change of IP, and cannot wait for the usual interval between dials. dialDue still
+// skips a Pub/Sub connection that is not needed, or whose server keeps refusing connections.
 func (c *Core) reconnectLink(l *link) {
 	c.closeLink(l)
 	c.allowDialNow(&l.cmd)

@@ -32,8 +32,8 @@ func (c *Core) addMaster(name string, addr replication.Addr, options conf.Option
 		sh.of.shards = append(sh.of.shards, m)
 	}
 	c.bindName(&m.instance)
-	c.touch(&m.instance)
-	c.touch(&m.node)
+	c.touch(&m.instance) // monitors the server
+	c.touch(&m.node)     // decides for the whole group: ODOWN, elections and failovers
 	return m
 }
 

@@ -37,7 +37,7 @@ func (w *ackWaiter) add(p *peer, d *delivery) {
 func (c *Core) awaitAcks(w *ackWaiter) {
 	w.deadline = c.now.Mono + forwarding.AckTimeout
 	w.act(c)
-	c.touch(w)
+	c.touch(w) // schedules the deadline, or does nothing if act has replied and unscheduled w
 }
 
 func (w *ackWaiter) due(*Core) time.Duration { return w.deadline }

@@ -94,7 +94,7 @@ func (r *replica) readOnlyUntil() time.Duration {
 		return farAway
 	}
 	if !r.of.options.GuardForeign {
-		return never
+		return never // a time in the past, so there is no restriction
 	}
 	return r.identity.ReadOnlyUntil()
 }

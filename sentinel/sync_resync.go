@@ -60,6 +60,7 @@ func (c *Core) setIncomplete(i *instance, incomplete bool) {
 }
 
 // observeCopyIntegrity checks a replica's latest INFO for signs that it lacks commands, and for a full sync that repairs it.
+// It also updates stayedOut, which keeps Sentinels with different settings from removing and adding a member in turn.
 func (c *Core) observeCopyIntegrity(r *replica) {
 	m, in, doubt := r.of, &r.info, &r.process.doubt
 	if m.wantsSync() {
