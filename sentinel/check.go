@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"fmt"
 	"time"
 
 	"gosentinel/internal/base/invariant"
@@ -91,5 +92,5 @@ func nodeText(n node) string {
 	case *masterNode:
 		return "the monitor of " + n.m.name
 	}
-	return "the script queue"
+	return fmt.Sprintf("a %T", n)
 }

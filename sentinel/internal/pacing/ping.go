@@ -2,9 +2,9 @@ package pacing
 
 import "time"
 
-// MasterPingPeriod returns the interval between PINGs to a master, which is at most usual. A master is pinged up to ten
-// times per down-after, because the time to the next PING delays the detection of its failure. unreachableAfter is 0
-// if that setting is off.
+// MasterPingPeriod returns the interval between PINGs to a master, which is at most usual. It is a tenth of a short
+// down-after, but at least 100 ms, because the time to the next PING delays the detection of a failure. unreachableAfter
+// is 0 if that setting is off.
 //
 // Rule: R-24, W-2, G-54.
 func MasterPingPeriod(usual, downAfter, unreachableAfter time.Duration) time.Duration {
