@@ -32,7 +32,7 @@ type Member struct {
 	MayServePartially     bool          // it may serve while slots have no owner: it is not known to require full coverage
 	SettingsAt            time.Duration // when those two settings were last requested
 	ElectedAt             time.Duration // when it was seen to become a master
-	MasterAt              time.Duration // when this Sentinel last switched its shard to another master
+	MasterAt              time.Duration // when it was last known to be a master, from its INFO or a switch
 	BumpedAt              time.Duration // when it last had a turn in raising the epoch of an unproven owner
 	MisaddressedSince     time.Duration // since when it has needed an address repair; never if it needs none
 	repairedAt            time.Duration // when the last repair command for it was sent
