@@ -36,7 +36,8 @@ func (c *Core) findShard(m *master, found *diagnose.List) {
 	}
 }
 
-// shardRef collects the names that a finding needs to advise a command for the shard. Advice differs under a supervisor.
+// shardRef collects the names that a finding needs to advise a command for the shard. A replica is added with gosentinel apply
+// if a supervisor runs one of its servers, and otherwise with redis-cli --cluster add-node, which takes the master's node ID.
 func (c *Core) shardRef(m *master) diagnose.ShardRef {
 	at := m.announcedInstance()
 	ref := diagnose.ShardRef{Cluster: m.shard.of.name, Master: c.subject(at), IsSupervised: m.hasSupervisedServer()}

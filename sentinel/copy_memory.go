@@ -150,7 +150,7 @@ func (c *Core) observeMaster(m *master) {
 	}
 	// From here on, History.Pending says whether the restart is unchecked.
 	p.Unchecked, p.WasReplica = false, false
-	// A switch reports what a promotion may have lost. A failover that selects the master's own server causes none.
+	// A failover that selects the master's own server causes no switch, so what it may have lost is reported here.
 	c.recordRisk(m, m.addr)
 	switch {
 	case memory.history.Pending == 0:

@@ -53,7 +53,7 @@ func (c *Core) stepFailback(m *master) {
 	if !c.hasBetterServer(m) && failback.HasProvenStable(m.options.FailbackAfter, now-max(m.switched.at, m.monitoredSince)) {
 		s.Attempts = 0 // the preferred master has lasted, so the wait after its next failure is not lengthened
 	}
-	// A hold from 0.6.0 names no process, so it lasts until the next restart from now.
+	// A hold saved by gosentinel 0.6.0 has no run IDs. It gets the current ones, so that a server's next restart ends its hold.
 	if hold := m.failbackHold(); hold.Epoch != 0 && len(hold.RunIDs) == 0 && c.failbackTarget(m) != nil {
 		m.holdPresentServers(hold.Epoch)
 		m.invalidateSaved()

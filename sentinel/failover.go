@@ -236,11 +236,12 @@ func (c *Core) leadershipEnd(m *master) time.Duration {
 	return m.ballot.CastAt() + m.timing(c).Limit() + 1
 }
 
-// leadershipDue is when checkLeadership may change without an input.
+// leadershipDue is when checkLeadership may change without an input. A forced attempt, fresh votes or a stalled disk can
+// keep the selection going past leadershipEnd. It is then polled, because a deadline in the past would cause a busy loop.
 func (c *Core) leadershipDue(m *master) time.Duration {
 	due := c.leadershipEnd(m)
 	if due <= c.now.Mono {
-		return c.now.Mono + tickPeriod // only a stalled disk keeps the attempt past that time
+		return c.now.Mono + tickPeriod
 	}
 	return due
 }
@@ -460,7 +461,9 @@ func (c *Core) announcePromotion(m *master, r *replica) {
 	c.simulateCrash(afterPromotion)
 	c.event(event.FailoverStateReconfSlaves, &m.instance, "")
 	c.runReconfigScript(m, "leader", c.announcedEndpoint(m.addr), c.announcedEndpoint(r.addr))
-	m.failover.demoteLater = m.synchronous() // a hello would wait for the pause, and the demotion behind it
+	// Synchronous mode may postpone the demotion. The flag is set before the broadcast, so that a master that a switchover
+	// has paused gets no hello: the blocked PUBLISH would hold up the demotion behind it (awaitsUnpause).
+	m.failover.demoteLater = m.synchronous()
 	c.broadcastHello(m)
 	c.demoteOldMaster(m)
 	c.touch(&m.node)
@@ -484,7 +487,7 @@ func (c *Core) demoteOldMaster(m *master) {
 	f.switchover.IsPaused = false
 	c.releaseSwitchover(m)
 	// Without a connection, repointIfStray demotes it when it returns (E-57). A cluster node demotes itself. In
-	// synchronous mode, INFO must first show which process is connected.
+	// synchronous mode, INFO must first show which process is connected. Without a demotion, a pause is left to expire.
 	unidentified := m.synchronous() && !m.reportedOnThisConnection()
 	if m.link.cmd.state == connClosed || m.isClusterNode() || unidentified {
 		return

@@ -56,8 +56,8 @@ func (c *Core) hasActiveLeader(m *master) bool {
 // disconnected, it also connects immediately.
 func (c *Core) retryMaster(m *master) bool {
 	isReplying := m.connected() && c.now.Mono-m.link.pings.LastReply < health.LinkSilence
-	// After the selection, the master's connection may hold its demotion (G-51). An automatic failover
-	// sends that only once the promotion is confirmed.
+	// After the selection, the master's connection may hold its demotion, which a reconnect could discard (G-51). An automatic
+	// failover sends the demotion only once the promotion is confirmed.
 	f := &m.failover
 	mayHoldDemotion := f.state > stateWaitPromotion || f.state > stateSelectSlave && !m.abortsOnRecovery()
 	if isReplying || mayHoldDemotion {

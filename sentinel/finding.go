@@ -50,7 +50,7 @@ func (c *Core) logFindings(m *master) {
 	}
 }
 
-// processFindings returns the findings that belong to no master: those of this Sentinel and of whole clusters.
+// processFindings returns the findings that belong to no master: those of this Sentinel and of clusters that no node has described.
 func (c *Core) processFindings() diagnose.List {
 	found := c.ownFindings()
 	for _, rc := range c.clusters {
@@ -127,7 +127,7 @@ func (c *Core) showFindings(in Request) {
 	c.reply(in.ID, resp.List(l.Maps()...))
 }
 
-// finding writes one row of SENTINEL FINDINGS.
+// finding writes one row of SENTINEL FINDINGS. since is the age of f, or 0 for processFindings, whose age is not tracked.
 func (t printer) finding(f diagnose.Finding, since time.Duration) {
 	var master diagnose.Subject
 	if m := t.c.byName[f.Subject.Master]; m != nil {

@@ -78,7 +78,8 @@ func (c *Core) noteReplacement(m *master, addr replication.Addr) {
 		missed = r.missedBeforeFailure()
 	}
 	served := m.lastResponse()
-	// The successor may lack what m accepted between the two times. If m was unreachable, fewer hellos can explain that gap.
+	// The successor may lack what m accepted between the two times. If it kept up until m failed, within the error of a
+	// link's age, and m is ODOWN, a quorum published no hellos on m meanwhile. Fewer missing bytes then count as hellos.
 	m.lostWrites.tracker.Switch = lostwrites.Switch{
 		DivergedAt: served - missed, ServedUntil: served, WasUnreachable: m.odown && missed <= diagnose.LinkAgeMargin,
 	}

@@ -76,7 +76,8 @@ func (c *Core) noteConnectionClosed(cn *conn) {
 }
 
 // considerStaleClients runs after each INFO reply of r, so that the role is current when the
-// clients are disconnected. A promotion that follows closes this connection first.
+// clients are disconnected. If r is promoted meanwhile, the promotion's own CLIENT KILL normally closes this connection, so
+// that a delayed one cannot disconnect the new master's clients.
 func (c *Core) considerStaleClients(m *master, r *replica) {
 	if !r.stale.IsPending() {
 		return

@@ -48,7 +48,7 @@ func (c *Core) outsideMaintenance(m *master) int {
 }
 
 // ackedMaintenance reports whether p has confirmed that its master is in maintenance. Only the current connection
-// counts, because the peer may have restarted and lost the state.
+// counts, because the peer may have restarted without the state, if its save failed or its file was replaced.
 //
 // Rule: B-440.
 func (p *peer) ackedMaintenance() bool {
