@@ -324,7 +324,7 @@ var defects = []defect{
 		{"sentinel/hello_signed.go", "	if signed.SignedWith(c.helloAuth().Secrets()) == nil {", "	if false {"},
 	}},
 	{name: "who is never to be promoted is the last choice", transcript: "candidates.txt", shows: `10.0.0.2:6379: (eligible|would be promoted)`, edits: []edit{
-		{"sentinel/copy_table.go", "case c.candidateSetting(r) == names.CandidateNever:", "case false:"},
+		{"sentinel/copy_table.go", "case c.candidateSetting(r) == names.CandidateNever:", "case false && c.candidateSetting(r) == names.CandidateNever:"},
 	}},
 	{name: "a lease is granted after the vote", rule: "I-40", proxies: true, first: 54, edits: []edit{
 		{"sentinel/lease.go", "o.leases != nil && len(o.leases.votes) > 0 || o.ballot.Unfinished(o.configEpoch)", "o.leases != nil && len(o.leases.votes) > 0"},
