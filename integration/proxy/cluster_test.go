@@ -149,7 +149,7 @@ func TestClusterSwitchoverDuringSlowCommands(t *testing.T) {
 	tier.Gate(t)
 	fixture.NeedsRedis(t)
 	if fixture.Programs.Release.Before(7, 0) {
-		// The demoted node buffers tens of megabytes of replication while it is paused, and then copies that buffer for each command.
+		// A node spins on an input buffer of tens of megabytes, probably the replication stream of the demoted master.
 		tier.NotApplicable(t, "Redis 6.2 itself can hang for longer than cluster-node-timeout")
 	}
 	nodes, d := sharded(t, "cluster-node-timeout 15000", "enable-debug-command yes")
