@@ -86,7 +86,7 @@ func (c *Core) switchRoles(m *master) {
 // Rule: G-36, SY-10.
 func (c *Core) undoOwnDemotion(m *master) {
 	if m.synchronous() && bestcopy.OffsetIn(m.failover.switchover.DemotedID, &m.info) < 0 {
-		c.logLine(event.LevelWarning, fmt.Sprintf("Not restoring %s as the master: a full sync has replaced its data", m.describe(c)))
+		c.logLine(event.LevelWarning, fmt.Sprintf("Not restoring %s as the master: it has lost its replication ID in a full sync or a restart", m.describe(c)))
 		return
 	}
 	c.undoDemotion(m)
