@@ -9,7 +9,7 @@ import (
 
 // number is the version of this source tree. It ends in -dev in every commit
 // except a release; see docs/development/releasing.md.
-const number = "0.9.0"
+const number = "0.10.0-dev"
 
 // archiveStamp is expanded by git archive (see .gitattributes), so a source
 // tarball knows its commit. A stamp is a commit hash, a commit time in Unix
