@@ -74,11 +74,8 @@ func (s *session) lockedOut(u *upstream) bool {
 
 // becomes sends a command that changes the session's identity. It goes to a shared connection that
 // already has the new identity, where it changes nothing but the server still checks it.
-func (s *session) becomes(to identity, raw []byte, then func(*request)) *request {
-	r := s.ask(raw, func(r *request) {
-		if r.failed() {
-			return
-		}
+func (s *session) becomes(to identity, f fallback, raw []byte, then func(*request)) *request {
+	r := s.changeState(f, raw, func(r *request) {
 		s.identity, s.authenticated = to, true
 		if s.state != nil {
 			s.markStale(nil) // its own connections follow before its next command
@@ -98,7 +95,7 @@ func (s *session) refusesLogin(c *command) bool {
 	if len(c.raw) <= maxLoginSize {
 		return false
 	}
-	s.reply("-ERR gosentinel: AUTH and HELLO are limited to 64 kB\r\n")
+	s.turnDown(c, "-ERR gosentinel: AUTH and HELLO are limited to 64 kB\r\n")
 	return true
 }
 
@@ -108,7 +105,7 @@ func (s *session) auth(c *command) {
 	}
 	to := s.identity
 	to.login = string(encode(append([][]byte{[]byte("AUTH")}, c.args[1:]...)...))
-	s.becomes(to, c.raw, nil).login = true
+	s.becomes(to, fallbackOf(c), c.raw, nil).login = true
 }
 
 func (s *session) selectDB(c *command) {
@@ -116,12 +113,13 @@ func (s *session) selectDB(c *command) {
 	db, ok := resp.ParseInt(c.args[1])
 	switch {
 	case s.sharded() && ok && db != 0:
-		s.reply(replyNoSuchDB)
-		return
+		s.turnDown(c, replyNoSuchDB)
 	case ok && db >= 0 && db <= math.MaxInt32:
 		to.db = int(db)
+		s.becomes(to, fallbackOf(c), c.raw, nil)
+	default:
+		s.becomes(to, onlyFails, c.raw, nil) // for the server's own error
 	}
-	s.becomes(to, c.raw, nil)
 }
 
 // hello checks the options here, because a server logs the client in before it rejects a later one.
@@ -147,6 +145,7 @@ func (s *session) hello(c *command) {
 		case is(option, "setname") && i+1 < len(c.args):
 			if i++; !validName(c.args[i]) {
 				s.reply(replyBadName)
+				s.ending = len(c.args[i]) > maxNameSize // a server would have accepted the other options
 				return
 			}
 			name = string(c.args[i])
@@ -155,7 +154,11 @@ func (s *session) hello(c *command) {
 			return
 		}
 	}
-	s.becomes(to, encode(sent...), func(r *request) {
+	f := fallbackOf(c)
+	if to == s.identity && name == s.name {
+		f = onlyFails // the connection already has this state
+	}
+	s.becomes(to, f, encode(sent...), func(r *request) {
 		s.name = name
 		r.setReply(s.helloReply(r.reply))
 	}).login = len(sent) > 2

@@ -41,7 +41,7 @@ func clientHandler(c *command) handler {
 	case "client|caching":
 		return (*session).caching
 	case "client|capa":
-		return replying(replyOK) // the proxy follows redirections itself
+		return replying(replyOK) // a server ignores the capabilities that it lacks, and the proxy follows redirections itself
 	case "client|getredir", "client|trackinginfo":
 		return func(s *session, c *command) { s.ask(c.raw, nil) }
 	case "client|pause", "client|unpause", "client|help":
@@ -53,13 +53,9 @@ func clientHandler(c *command) handler {
 	return nil
 }
 
-// permitted sends a harmless command, and calls then if the server accepts it.
-func (s *session) permitted(then func(*request), args ...string) *request {
-	r := s.ask(resp.AppendCommand(nil, args...), func(r *request) {
-		if !r.failed() {
-			then(r)
-		}
-	})
+// permitted sends a harmless form of c, and calls then if the server accepts it.
+func (s *session) permitted(c *command, then func(*request), args ...string) *request {
+	r := s.changeState(fallbackOf(c), resp.AppendCommand(nil, args...), then)
 	r.shared = true
 	return r
 }
@@ -71,7 +67,7 @@ func (s *session) aboutSelf(c *command) {
 	if c.Name == "client|setname" {
 		args = append(args, "")
 	}
-	r := s.permitted(s.clientEditor(c), args...)
+	r := s.permitted(c, s.clientEditor(c), args...)
 	if c.Name == "client|info" && s.watch != nil && s.watch.conn != nil {
 		// Only that connection knows whether a watched key has changed.
 		r.shared, r.via = false, s.watch.conn
@@ -129,7 +125,7 @@ func (s *session) libraryInfo() library {
 func (s *session) replyMode(c *command) {
 	mode := strings.ToLower(excerpt(c.args[2]))
 	s.silent = s.silent && mode != "on"
-	s.permitted(func(r *request) {
+	s.permitted(c, func(r *request) {
 		switch mode {
 		case "on":
 			s.replyOff = false
@@ -261,7 +257,7 @@ func (s *session) listClients(c *command) {
 		text string
 	}
 	filter, problem := s.parseFilter(c.args[2:], false)
-	s.permitted(func(r *request) {
+	s.permitted(c, func(r *request) {
 		if problem != "" {
 			r.complete(problem)
 			return
@@ -294,7 +290,7 @@ func (s *session) killClients(c *command) {
 	if len(c.args) == 4 && is(c.args[2], "user") {
 		forServers = &command{Command: c.Command, raw: bytes.Clone(c.raw)}
 	}
-	s.permitted(func(r *request) {
+	s.permitted(c, func(r *request) {
 		if problem != "" {
 			r.complete(problem)
 			return
@@ -338,7 +334,7 @@ func (s *session) unblockClient(c *command) {
 	if !numeric {
 		args[2] = excerpt(c.args[2]) // for the server's own error
 	}
-	s.permitted(func(r *request) {
+	s.permitted(c, func(r *request) {
 		survey(r, func(o *session) (blocked, bool) {
 			if o.id == id && !o.idle() && o.queue[o.head].wait != nil {
 				o.queue[o.head].wait.unblock(strings.EqualFold(args[len(args)-1], "error"))

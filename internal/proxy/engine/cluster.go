@@ -79,9 +79,8 @@ func (s *session) clusterMode(c *command) {
 		s.reply(replyNoCluster)
 	case c.Name == "asking":
 		raw := bytes.Clone(c.raw)
-		r := s.ask(raw, func(r *request) {
-			if !r.failed() {
-				s.prefix = raw
+		r := s.changeState(fallbackOf(c), raw, func(r *request) {
+			if s.prefix = raw; !r.local {
 				r.conn.ask(resp.AppendCommand(nil, "PING"), nil) // ends its effect on this connection
 			}
 		})

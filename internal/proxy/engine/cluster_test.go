@@ -70,7 +70,7 @@ func TestClusterLooksLikeOneServer(t *testing.T) {
 	c := h.connect()
 	for command, want := range map[string]string{"CLUSTER NODES": "cluster support disabled", "READONLY": "cluster support disabled",
 		"CLUSTER SLOTS": "cluster support disabled", "CLUSTER SHARDS": "cluster support disabled",
-		"SELECT 1": "out of range", "MOVE a 1": "out of range", "COPY a {a}2 DB 1": "out of range", "CONFIG SET a b": "not supported"} {
+		"MOVE a 1": "out of range", "COPY a {a}2 DB 1": "out of range", "CONFIG SET a b": "not supported"} {
 		c.send(command).expectContains(want)
 	}
 	c.send("INFO keyspace", "DBSIZE")

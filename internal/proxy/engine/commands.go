@@ -73,8 +73,12 @@ func (s *session) lookUp(args [][]byte, raw []byte) *command {
 func (s *session) serve(args [][]byte, raw []byte) bool {
 	c := s.lookUp(args, raw)
 	handle := handlerOf(c)
-	if handle != nil && !c.Fits(args) {
+	switch {
+	case handle == nil:
+	case !c.Fits(args) && !s.leavesArityToServer(c):
 		handle = (*session).wrongArity
+	case c.hasUnknownOptions():
+		handle = (*session).unsupportedOptions
 	}
 	if s.changesManagedConfig(c) {
 		handle = (*session).guardConfig
@@ -195,7 +199,7 @@ func (s *session) wrongArity(c *command) {
 }
 
 func (s *session) unsupported(c *command) {
-	s.reject(errorReply("ERR gosentinel: '" + c.displayName() + "' is not supported through the proxy"))
+	s.turnDown(c, errorReply("ERR gosentinel: '"+c.displayName()+"' is not supported through the proxy"))
 }
 
 // scriptDebug rejects the debugger, which switches the connection to another protocol.

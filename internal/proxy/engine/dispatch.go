@@ -134,7 +134,7 @@ func (s *session) sendTo(u *upstream, r *request, awaited *conn) bool {
 	case ProtectionUnknown:
 		return s.wait(r, u)
 	case Protected:
-		r.complete(replyProtected)
+		r.decline(replyProtected)
 		return true
 	}
 	switch s.admitted(c) {
@@ -241,8 +241,12 @@ func (s *session) unconnected(u *upstream, r *request) bool {
 // rejected handles a request whose connection the server has turned down.
 func (s *session) rejected(r *request, why *rejection) bool {
 	r.awaiting = nil
+	if why.answers(r) {
+		r.complete(why.reply)
+		return true
+	}
 	r.decline(why.reply)
-	if why.fatal && r.identity == nil {
+	if why.fatal {
 		// The server no longer accepts the client's user, database or modes.
 		s.ending = true
 	}

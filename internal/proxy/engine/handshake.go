@@ -24,7 +24,26 @@ type rejection struct {
 	// fatal says that the server refused the user, database, protocol or modes, so that a client
 	// that already has them cannot continue.
 	fatal bool
+	// command is the name of the command that the server refused, in lowercase.
+	command string
 }
+
+// answers reports whether a server would have given the same error to r on a direct connection.
+//
+// Rule: P-121.
+func (why *rejection) answers(r *request) bool {
+	switch {
+	case strings.HasPrefix(why.reply, "-NOAUTH "):
+		return !r.session.authenticated // a server lets a connection continue once it has admitted it
+	case r.identity == nil:
+		return false
+	case why.command == "auth":
+		return r.login // otherwise it is the client's earlier password that no longer works
+	}
+	return commandName(r.raw) == why.command
+}
+
+func commandName(raw []byte) string { return strings.ToLower(string(resp.FirstWords(raw, 1)[0])) }
 
 // open starts a connection, or returns nil if that has to wait. With duringBusy the connection is
 // usable even though a running script keeps the server from completing the handshake.
@@ -131,7 +150,7 @@ func (c *conn) require(raw []byte, duringBusy bool) {
 		if hasPrefix(reply, replyQueued) {
 			c.fail("unexpected reply +QUEUED", "")
 		} else if isError(reply) && !c.commonFailure(reply, duringBusy) {
-			c.reject(&rejection{reply: string(reply), fatal: true})
+			c.reject(&rejection{reply: string(reply), fatal: true, command: commandName(raw)})
 		}
 	})
 }

@@ -122,11 +122,16 @@ func (s *session) readIncomplete(in []byte) bool {
 	case size > uploadSize && s.startUpload(in):
 	case size > maxRequestSize:
 		s.partial, s.upload, s.silent = nil, &upload{discard: true}, s.replyOff
-		s.reject("-ERR gosentinel: request exceeds the proxy's 64 MB limit\r\n")
+		s.turnDown(s.lookUpHead(in), "-ERR gosentinel: request exceeds the proxy's 64 MB limit\r\n")
 	default:
 		return false
 	}
 	return true
+}
+
+// lookUpHead looks up a request of which only the start has arrived.
+func (s *session) lookUpHead(in []byte) *command {
+	return s.lookUp(resp.FirstWords(in, uploadHeadWords), nil)
 }
 
 // requireAuthentication finds out whether a client may send a large request as its first.
@@ -135,6 +140,7 @@ func (s *session) requireAuthentication(in []byte) {
 	if _, _, err := new(resp.Framer).Next(in); err != nil && !errors.Is(err, resp.ErrShort) {
 		reason = err.Error()
 	}
+	setsState := s.lookUpHead(in).setsState()
 	s.ask(resp.AppendCommand(nil, "PING"), func(r *request) {
 		switch {
 		case s.authenticated:
@@ -144,7 +150,7 @@ func (s *session) requireAuthentication(in []byte) {
 			r.complete(errorReply("ERR " + reason))
 			s.ending = true
 		default: // no server is available, and the request is too large to wait for one
-			s.partial, s.upload = nil, &upload{discard: true}
+			s.partial, s.upload, s.ending = nil, &upload{discard: true}, s.ending || setsState
 		}
 	})
 }
@@ -152,11 +158,10 @@ func (s *session) requireAuthentication(in []byte) {
 // startUpload forwards the request at the start of in as it arrives, if its first words are
 // enough to route it and it will not have to follow a redirection.
 func (s *session) startUpload(in []byte) bool {
-	words := resp.FirstWords(in, uploadHeadWords)
-	if len(words) == 0 || s.sharded() || s.transaction != nil || s.subscribed() {
+	c := s.lookUpHead(in)
+	if len(c.args) == 0 || s.sharded() || s.transaction != nil || s.subscribed() {
 		return false
 	}
-	c := s.lookUp(words, nil)
 	if handlerOf(c) != nil || c.blocking() != notBlocking || cursorPosition(c) > 0 || s.refusesWrite(c) || s.changesManagedConfig(c) {
 		return false
 	}

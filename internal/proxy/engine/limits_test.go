@@ -98,12 +98,12 @@ func TestLimitIsCheckedBeforeARequestIsCopied(t *testing.T) {
 // Rule: P-92.
 func TestLargeLoginIsRejected(t *testing.T) {
 	h, s := start(t, master)
-	c := h.connect()
-	c.roundTrip(s, "GET a")
 	for _, command := range []string{"AUTH default ", "HELLO 3 AUTH default "} {
-		c.send(command + strings.Repeat("x", 100_000)).expectContains("limited to 64 kB")
+		c := h.connect()
+		c.roundTrip(s, "GET a")
+		c.send(command+strings.Repeat("x", 100_000), "GET a").expectContains("limited to 64 kB")
+		c.expect(closed)
 	}
-	c.roundTrip(s, "GET a")
 }
 
 // Rule: P-95.

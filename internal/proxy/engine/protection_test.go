@@ -25,8 +25,9 @@ func TestProtectedModeAppliesToRemoteClients(t *testing.T) {
 	remote := h.connect()
 	for _, command := range []string{"GET a", "SET a 1", "BLPOP a 0", "SUBSCRIBE x", "AUTH default any", "HELLO 3 AUTH default any", "CONFIG GET dir",
 		"MULTI", "WATCH a", "WAIT 0 0", "CLIENT LIST", "CLIENT KILL ID 1", "CLIENT UNBLOCK 1", "CLIENT TRACKING ON", "MODULE.GET a", "SCRIPT KILL"} {
-		require.Contains(t, remote.send(command).next(), "-DENIED ", command)
+		require.Contains(t, h.connect().send(command).next(), "-DENIED ", command)
 	}
+	remote.send("GET a").expectContains("-DENIED ")
 	local.roundTrip(s, "GET a")
 	remote.send("AUTH app pw").expect(ok)
 	remote.roundTrip(s, "GET a")

@@ -123,7 +123,7 @@ func (s *session) subscribe(c *command) {
 		}
 		change.addConfirmation(s, c.Name, resp.Str(sub.name), kind)
 	}
-	change.request = s.ask(nil, nil)
+	change.request = s.changeState(fallbackOf(c), nil, nil)
 	change.request.suspend()
 	change.request.silent = false
 	st.change = change
@@ -162,8 +162,10 @@ func (change *subscriptionChange) confirm(s *session) {
 	s.state.change = nil
 }
 
-// fail reverses the change. The client gets the error once the nodes have followed.
-func (change *subscriptionChange) fail(s *session, reply string) {
+// fail reverses the change. The client gets the error once the nodes have followed. declined says
+// that the error is not a server's reply to the command.
+func (change *subscriptionChange) fail(s *session, reply string, declined bool) {
+	change.request.declined = declined
 	for _, sub := range change.changed {
 		s.setSubscribed(sub, change.removes)
 	}
@@ -372,7 +374,7 @@ func (b *subscriptionBatch) refused(s *session, reply []byte) {
 		st.notBefore = s.worker.now + firstPause
 		s.markStale(b.subs)
 	case st.change != nil && (st.change.changed == nil || slices.Contains(st.change.changed, b.subs[0])):
-		st.change.fail(s, string(reply))
+		st.change.fail(s, string(reply), false)
 	default:
 		s.abort()
 	}

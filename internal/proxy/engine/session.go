@@ -155,7 +155,7 @@ func (s *session) Work() {
 func (s *session) rest(starved bool) {
 	if s.idle() {
 		s.releaseConns()
-		if starved && !s.restoring() {
+		if starved && !s.sock.More && !s.restoring() { // hold also covers the part of a pipeline that is still unread
 			s.deadline = 0
 		}
 	}

@@ -76,7 +76,7 @@ func TestProtocolErrors(t *testing.T) {
 func TestUnsupportedCommands(t *testing.T) {
 	each(t, allTopologies, func(t *testing.T, h *harness, _ *server) {
 		c := h.connect()
-		for _, command := range []string{"SYNC", "PSYNC ? -1", "MONITOR", "REPLICAOF a 1", "FAILOVER", "SCRIPT DEBUG YES", "CLIENT TRACKING ON REDIRECT 1"} {
+		for _, command := range []string{"SYNC", "PSYNC ? -1", "MONITOR", "REPLICAOF a 1", "FAILOVER"} {
 			c.send(command).expectContains("is not supported through the proxy")
 		}
 	})

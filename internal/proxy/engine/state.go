@@ -112,7 +112,7 @@ func (s *session) stateLost(c *conn, planned bool) {
 	switch {
 	case c.rejection != nil && st.change != nil && (st.change.changed != nil || len(st.subs)+len(st.modes) == 0):
 		// If the server also rejects the state that remains, the next case ends the attempts.
-		st.change.fail(s, c.rejection.reply)
+		st.change.fail(s, c.rejection.reply, !c.rejection.answers(st.change.request))
 	case c.rejection != nil && st.stale, len(c.subs) > 0 && !planned:
 		s.abort() // a subscriber must know that it may have missed messages
 		return
@@ -180,7 +180,7 @@ func (s *session) restoreLater() {
 	case inProgress || !s.expired():
 		s.park()
 	case st.change != nil && st.change.request.state != done:
-		st.change.fail(s, s.unavailable(st.change.request, nil))
+		st.change.fail(s, s.unavailable(st.change.request, nil), true)
 		s.worker.wake(s)
 	default:
 		s.abort()
@@ -194,7 +194,7 @@ func (s *session) stateConn(u *upstream) *conn {
 	}
 	c := s.ownConn(u, false)
 	if c == nil && u.rejection != "" && s.state.change != nil && s.state.change.changed != nil {
-		s.state.change.fail(s, u.rejection)
+		s.state.change.fail(s, u.rejection, true)
 	}
 	if c == nil || !c.configure(false) {
 		return nil
@@ -288,17 +288,14 @@ func (s *session) setMode(c *command) {
 		options = trackingOptions(c.args[3:])
 	}
 	if options.redirect {
-		s.reply("-ERR gosentinel: 'CLIENT TRACKING REDIRECT' is not supported through the proxy; use RESP3\r\n")
+		s.turnDown(c, "-ERR gosentinel: 'CLIENT TRACKING REDIRECT' is not supported through the proxy; use RESP3\r\n")
 		return
 	}
 	if s.state != nil && s.state.modesSize()+len(raw) > maxModesSize {
-		s.reply("-ERR gosentinel: the connection's modes exceed the proxy's 1 MB limit; send RESET\r\n")
+		s.turnDown(c, "-ERR gosentinel: the connection's modes exceed the proxy's 1 MB limit\r\n")
 		return
 	}
-	s.ask(c.raw, func(r *request) {
-		if r.failed() {
-			return
-		}
+	s.changeState(fallbackOf(c), c.raw, func(r *request) {
 		st := s.ensureState()
 		if tracking {
 			st.tracking, st.caching = on, options.caching
@@ -306,8 +303,10 @@ func (s *session) setMode(c *command) {
 		if n := len(st.modes); n == 0 || st.modes[n-1] != raw {
 			st.modes = append(st.modes, raw)
 		}
+		if s.markStale(nil); r.local {
+			return
+		}
 		r.conn.modes = len(st.modes)
-		s.markStale(nil)
 		if r.conn.owner != s {
 			st.invalidate = st.tracking
 		}

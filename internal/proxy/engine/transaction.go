@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,12 +28,14 @@ type transaction struct {
 	exec    request // the properties of the queued commands together
 	text    []byte
 	count   int
-	conn    *conn // on which the server has queued all commands so far, or nil
+	closing []byte // the client's EXEC, if it has conditions
+	conn    *conn  // on which the server has queued all commands so far, or nil
 	aborted bool
 	// refused says that the server has refused a command, so that it will refuse EXEC on conn too.
 	refused bool
 	// incomplete says that text lacks commands, which a previous process has queued on conn.
 	incomplete bool
+	selects    bool                   // it contains SELECT
 	edits      map[int]func(*request) // finish functions for single results, by position
 }
 
@@ -40,6 +43,8 @@ type transaction struct {
 type watch struct {
 	conn *conn // nil if it was lost, so that EXEC must fail
 	slot int
+	// failure is the reply to EXEC if a retry of the transaction would be refused again. Otherwise it is null.
+	failure string
 }
 
 func endsTransaction(c *command) bool {
@@ -102,6 +107,7 @@ func (t *transaction) add(s *session, c *command) (problem string) {
 		t.edits[t.count] = edit
 		t.exec.dedicated, t.exec.taints = true, true
 	}
+	t.selects = t.selects || c.Name == "select"
 	t.text = append(t.text, c.raw...)
 	t.count++
 	return ""
@@ -111,6 +117,8 @@ func (t *transaction) add(s *session, c *command) (problem string) {
 // the proxy can serve the command in a transaction at all. It may rewrite c.raw.
 func (s *session) resultEditor(c *command) (edit func(*request), supported bool) {
 	switch {
+	case c.hasUnknownOptions():
+		return nil, false
 	case !c.Fits(c.args) || c.Name == "unwatch":
 		return nil, true
 	case c.Name == "select" && !s.sharded():
@@ -157,7 +165,8 @@ func (s *session) serveWholeTransaction(c *command) bool {
 			return false
 		}
 		next := w.engine.commands.find(args, canonical(args, in[at:at+n]))
-		if at += n; next.Name == "exec" && len(args) == 1 {
+		if at += n; next.Name == "exec" && (len(args) == 1 || !s.sharded()) {
+			t.keepConditions(&next)
 			s.sock.Use(at - len(c.raw))
 			s.beginCommand(&next)
 			break
@@ -186,26 +195,20 @@ func (s *session) multi(c *command) {
 	s.prefix = nil
 	if s.sharded() || s.watch != nil && s.watch.conn == nil {
 		// The node is not known yet. An empty transaction shows whether the client may begin one.
-		r := s.ask([]byte(multiCommand+execCommand), func(r *request) {
+		r := s.changeState(fallbackOf(c), []byte(multiCommand+execCommand), func(*request) { s.transaction = t })
+		begin := r.finish
+		r.replies, r.shared, r.finish = 2, true, func(r *request) {
 			if !r.local {
 				r.reply = r.reply[:r.lastReply]
 			} else {
 				r.setReply(r.reply[r.lastReply:])
 			}
 			r.lastReply = 0
-			s.allowMultiWhileBusy(r)
-			if !r.failed() {
-				s.transaction = t
-			}
-		})
-		r.replies, r.shared = 2, true
+			begin(r)
+		}
 		return
 	}
-	r := s.ask(c.raw, func(r *request) {
-		s.allowMultiWhileBusy(r)
-		if r.failed() {
-			return
-		}
+	r := s.changeState(fallbackOf(c), c.raw, func(r *request) {
 		if s.transaction = t; !r.local && r.conn.owner == s {
 			t.conn = r.conn
 		}
@@ -213,15 +216,6 @@ func (s *session) multi(c *command) {
 	r.dedicated, r.prefix, r.opensMulti = true, t.exec.prefix, true
 	if s.watch != nil {
 		r.via, r.detach = s.watch.conn, func(r *request) { r.complete(replyOK) }
-	}
-}
-
-// allowMultiWhileBusy accepts a MULTI that failed only because a running script keeps the proxy from
-// opening a connection. A busy server accepts it, and the client's next commands rely on that.
-func (s *session) allowMultiWhileBusy(r *request) {
-	busy := hasPrefix(r.reply, "-BUSY ") || hasPrefix(r.reply, prefixExecAbort+"BUSY ")
-	if busy && r.local && s.authenticated {
-		r.setReply([]byte(replyOK))
 	}
 }
 
@@ -248,7 +242,11 @@ func (s *session) queueCommand(c *command) {
 		if problem == replyCrossSlot {
 			s.logCrossSlot(c.displayName())
 		}
-		s.reject(problem)
+		if c.Fits(c.args) {
+			s.turnDown(c, problem)
+		} else {
+			s.reject(problem) // as a server does
+		}
 		return
 	}
 	s.buffered += len(t.text) - before
@@ -268,8 +266,35 @@ func (s *session) queueCommand(c *command) {
 	s.enqueue(r)
 }
 
+// leavesArityToServer reports whether c is an EXEC whose further words go to the master. They are
+// conditions since Valkey 9.2, which the catalogue does not know until a server has reported it. An
+// older server refuses them and discards the transaction.
+func (s *session) leavesArityToServer(c *command) bool {
+	return c.Name == "exec" && !s.sharded() && s.transaction != nil && !s.transaction.aborted
+}
+
+// Rule: P-122.
+func (t *transaction) keepConditions(exec *command) {
+	if len(exec.args) > 1 {
+		t.closing = bytes.Clone(exec.raw)
+	}
+}
+
+func (t *transaction) appendExec(raw []byte) []byte {
+	if t.closing == nil {
+		return append(raw, execCommand...)
+	}
+	return append(raw, t.closing...)
+}
+
+// Servers do not report where the keys of the conditions are, so the proxy cannot check their slot.
+const replyNoConditions = prefixExecAbort + "gosentinel: 'EXEC' with conditions is not supported in cluster mode; use WATCH\r\n"
+
 func (s *session) exec(c *command) {
 	t := s.transaction
+	if t != nil && t.incomplete && t.selects {
+		s.ending = true // a hot restart has aborted it, so the next commands would run in the former database
+	}
 	switch {
 	case t == nil:
 		s.ask(c.raw, nil).shared = true // for the server's own error
@@ -278,13 +303,17 @@ func (s *session) exec(c *command) {
 	case t.aborted:
 		s.endTransaction()
 		s.reply(replyAborted)
-	case s.watch != nil && s.watch.conn == nil:
+	case len(c.args) > 1 && s.sharded():
 		s.endTransaction()
-		s.reply(s.nullArray())
+		s.reply(replyNoConditions)
+	case s.watch != nil && s.watch.conn == nil:
+		s.reply(cmp.Or(s.watch.failure, s.nullArray()))
+		s.endTransaction()
 	case t.incomplete && t.conn == nil:
 		s.endTransaction()
 		s.reply(replyMasterChanged)
 	default:
+		t.keepConditions(c)
 		s.sendTransaction(t, true)
 	}
 }
@@ -315,8 +344,8 @@ func (s *session) sendTransaction(t *transaction, answered bool) {
 		return
 	}
 	whole := func(r *request) {
-		r.raw = slices.Grow(r.raw[:0], len(multiCommand)+len(t.text)+len(execCommand))
-		r.raw = append(append(append(r.raw, multiCommand...), t.text...), execCommand...)
+		r.raw = slices.Grow(r.raw[:0], len(multiCommand)+len(t.text)+max(len(execCommand), len(t.closing)))
+		r.raw = t.appendExec(append(append(r.raw, multiCommand...), t.text...))
 		r.replies, r.via, r.prefix = t.count+2, nil, t.exec.prefix
 		r.dedicated = r.dedicated || len(r.raw) > maxSharedRequest
 	}
@@ -326,7 +355,7 @@ func (s *session) sendTransaction(t *transaction, answered bool) {
 	r.dedicated, r.taints, r.pubsub, r.costly = t.exec.dedicated, t.exec.taints, t.exec.pubsub, t.exec.costly
 	r.binds = t.exec.binds
 	if t.conn != nil {
-		r.raw, r.via = append(r.raw, execCommand...), t.conn
+		r.raw, r.via = t.appendExec(r.raw), t.conn
 		s.preloadScripts(t.conn.upstream, r.scripts)
 	} else if whole(r); s.watch != nil {
 		r.via = s.watch.conn
@@ -356,6 +385,9 @@ func (s *session) finishTransaction(t *transaction, r *request, answered bool) {
 	if answered && r.replies > 1 && !r.streamed && !hasPrefix(r.reply, replyOK) {
 		s.abort() // the server refused MULTI and then executed the commands one by one
 		return
+	}
+	if r.declined && t.selects {
+		s.ending = true // the next commands would run in the former database
 	}
 	if t.edits != nil && !r.local {
 		if !s.reserveCopies(r.reply, 2) {
@@ -449,7 +481,7 @@ func (s *session) discard(c *command) {
 
 func (s *session) unwatch(c *command) {
 	if s.watch == nil {
-		s.ask(c.raw, nil)
+		s.changeState(fallbackOf(c), c.raw, nil)
 		return
 	}
 	s.endTransaction()
@@ -463,16 +495,17 @@ func (s *session) watchKeys(c *command) {
 	case s.transaction != nil:
 		s.nested("-ERR WATCH inside MULTI is not allowed\r\n", c)
 		return
-	case slot == slots.Several || s.watch != nil && slot != s.watch.slot:
+	case slot == slots.Several || s.watch != nil && s.watch.slot >= 0 && slot != s.watch.slot:
 		s.logCrossSlot(c.displayName())
+		s.failWatch([]byte(replyCrossSlot))
 		s.reply(replyCrossSlot)
 		return
 	case s.watch != nil && s.watch.conn == nil:
 		s.reply(replyOK) // EXEC will fail anyway
 		return
 	}
-	r := s.ask(c.raw, func(r *request) {
-		if r.failed() || r.local {
+	r := s.changeState(fallbackOf(c), c.raw, func(r *request) {
+		if r.local {
 			return
 		}
 		if s.watch = (&watch{slot: slot}); r.conn.owner == s {
@@ -482,5 +515,18 @@ func (s *session) watchKeys(c *command) {
 	r.slot, r.dedicated = slot, true
 	if s.watch != nil {
 		r.via, r.detach = s.watch.conn, func(r *request) { r.complete(replyOK) }
+	}
+}
+
+// failWatch makes the next EXEC fail, because the proxy could not place a WATCH.
+//
+// Rule: P-121.
+func (s *session) failWatch(refusal []byte) {
+	s.endTransaction() // the server forgets the keys that it already watches
+	s.watch = &watch{slot: slots.NoKeys}
+	// Libraries repeat a transaction after null. That helps after an outage, and each attempt waits for
+	// hold. After an immediate refusal they would spin, and never show its cause.
+	if !s.temporary(refusal) {
+		s.watch.failure = prefixExecAbort + string(refusal[1:])
 	}
 }

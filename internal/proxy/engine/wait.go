@@ -175,7 +175,7 @@ func (s *session) waitForReplicas(c *command) {
 	if s.authenticated || len(s.writeMarks) == 0 {
 		w.start(s.ask(nil, nil))
 	} else {
-		s.permitted(w.start, "WAIT", "0", "0") // after RESET, the marked connections have the former login
+		s.permitted(c, w.start, "WAIT", "0", "0") // after RESET, the marked connections have the former login
 	}
 }
 
