@@ -34,6 +34,8 @@ type server struct {
 	stream *stream
 	// replica is nil unless the server is a replica of such a master.
 	replica *streamReplica
+	// relay is nil unless a real server executes the commands.
+	relay *relay
 
 	down     atomic.Bool
 	dials    atomic.Int64
@@ -254,7 +256,11 @@ func (c *serverConn) receive(received *call) {
 			c.dirty = c.dirty || c.multi && strings.HasPrefix(text, "-")
 		}
 	}
-	if !scripted {
+	switch {
+	case scripted:
+	case s.relay != nil:
+		reply = s.relay.execute(received)
+	default:
 		reply = c.execute(received)
 	}
 	if reply == "" {
