@@ -75,6 +75,8 @@ type client struct {
 	drops     int   // times that it was disconnected
 
 	db, queuedDB string
+	// declinedLogin is the position, from 1, of a login that the proxy has refused in the latest pipeline.
+	declinedLogin int
 	// exposed says that the latest request was sent before the switchover ended, and watching says so
 	// of the keys that are being watched.
 	exposed, watching bool
@@ -192,6 +194,17 @@ func (s *session) begin(c *client, ops ...op) {
 func (s *session) finish(c *client, ops ...op) ([]value, bool) {
 	got, err := c.got.receiveAll(ops)
 	ok := s.compare(c, ops[:len(got)], got)
+	if k := c.declinedLogin; k > 0 {
+		// The client's next commands must not run as its former user (P-121).
+		if c.declinedLogin = 0; err == nil {
+			_, err = c.got.reply()
+		}
+		if k != len(got) || !isClosed(err) {
+			s.fail("%s: the connection stays open after %s: %v", c.name, ops[k-1], err)
+		}
+		s.disconnect(c)
+		return got, false
+	}
 	if err == nil && ops[len(ops)-1].closes && ok {
 		if v, err := c.got.reply(); !isClosed(err) {
 			s.fail("%s: the connection stays open after %s: %v, %v", c.name, ops[len(ops)-1], v, err)
@@ -208,6 +221,9 @@ func (s *session) finish(c *client, ops ...op) ([]value, bool) {
 func (s *session) compare(c *client, ops []op, got []value) (normal bool) {
 	repeated, skipped := slices.Clone(ops), make([]bool, len(ops))
 	for i, o := range ops {
+		if declined(o, got[i], c) && c.declinedLogin == 0 {
+			c.declinedLogin = i + 1
+		}
 		switch skipped[i] = declined(o, got[i], c) || s.disturbed() && excused(o, got[i], c); {
 		case skipped[i] && o.name() == "EXEC":
 			repeated[i] = cmd("DISCARD")

@@ -25,9 +25,9 @@ var users = []struct{ name, rules string }{
 	{"safe", "~* &* +@all -@dangerous"},
 	{"nochannels", "~* resetchannels +@all"},
 	{"somekeys", "~*{b}* ~*:string* &* +@all"},
-	{"noselect", "~* &* +@all -select"},
 	{"nocommand", "~* &* +@all -command"},
 	{"reader", "~* &* +@all -@write"},
+	{"noselect", "~* &* +@all -select"},
 	{"nomulti", "~* &* +@all -multi"},
 }
 

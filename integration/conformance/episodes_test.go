@@ -123,7 +123,8 @@ func (s *session) hello(c *client, args ...string) op {
 func (s *session) anyUser() string {
 	if s.impatient {
 		// Without MULTI, the checker could not tell which commands of a failed transaction were executed.
-		return pick(s, users[:len(users)-1]...).name
+		// Without SELECT, the proxy accepts that command while it has no server, and closes the client later (P-121).
+		return pick(s, users[:len(users)-2]...).name
 	}
 	return pick(s, users...).name
 }
@@ -346,8 +347,11 @@ func (s *session) restricted(c *client) {
 	case c.readOnly:
 		s.do(c, cmd("GET", a), restriction(cmd("SET", a, "rejected"), "READONLY "), cmd("GET", a))
 	case s.sharded:
-		s.do(c, restriction(cmd("MSET", a, "rejected", b, "rejected"), "CROSSSLOT "), restriction(cmd("SELECT", "1"), "ERR "), cmd("MGET", a, b))
+		s.do(c, restriction(cmd("MSET", a, "rejected", b, "rejected"), "CROSSSLOT "), cmd("MGET", a, b))
 		s.send(c, s.chance(50), cmd("MULTI"), cmd("SET", a, "rejected"), restriction(cmd("SET", b, "rejected"), "CROSSSLOT "), cmd("EXEC"))
+		otherDB := restriction(cmd("SELECT", "1"), "ERR ")
+		otherDB.closes = true
+		s.do(c, otherDB)
 	case !s.plain:
 		s.do(c, restriction(cmd("MONITOR"), "ERR gosentinel: "), cmd("GET", a))
 	}
