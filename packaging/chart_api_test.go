@@ -3,6 +3,7 @@ package packaging
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -28,7 +29,11 @@ func apiPages(installed objects) map[string]any {
 	type fields = map[string]any
 	pages := fields{"/version": fields{"gitVersion": "v1.34.0"}, "/api": fields{"versions": []string{"v1"}}}
 	var groups []fields
-	for version, kinds := range servedKinds {
+	served := maps.Clone(servedKinds)
+	if installed["ClusterVersion/version"] != nil {
+		served["config.openshift.io/v1"] = []string{"ClusterVersion"}
+	}
+	for version, kinds := range served {
 		root := "/api/v1"
 		if group, _, isNamed := strings.Cut(version, "/"); isNamed {
 			root = "/apis/" + version

@@ -2,11 +2,14 @@ package packaging
 
 import (
 	"fmt"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"go.yaml.in/yaml/v3"
 )
 
 // Rule: M-33.
@@ -70,6 +73,105 @@ func TestPerNodeProxiesDoNotUseUpAQuota(t *testing.T) {
 			"spec": map[string]any{"hard": map[string]any{c.resource: "20"}}}
 		all := mustDeploy(t, dir, c.installed, values+c.values)
 		require.Equal(t, c.perNode, all["DaemonSet/cache-proxy"] != nil, c.resource, c.values)
+	}
+}
+
+// Rule: M-33.
+func TestOnlyAQuotaThatCountsTheProxiesTurnsThemOff(t *testing.T) {
+	const (
+		gke      = `{metadata: {name: gke-resource-quotas}, spec: {hard: {pods: "1500", services: "500", count/jobs.batch: 5k}}}`
+		affinity = "proxy: {affinity: {podAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: a, namespaces: [b]}]}}}"
+	)
+	team := func(scopes string) string {
+		return `{metadata: {name: team}, spec: {hard: {pods: "20"}, ` + scopes + "}}"
+	}
+	selector := func(expression string) string { return "scopeSelector: {matchExpressions: [{" + expression + "}]}" }
+	class := func(rest string) string { return selector("scopeName: PriorityClass, operator: " + rest) }
+	for _, c := range []struct {
+		quotas, values string
+		perNode        bool
+	}{
+		{gke, "", true},
+		{gke + "," + team(""), "", false},
+		{team("scopes: [Terminating]"), "", true},
+		{team("scopes: [NotTerminating, NotBestEffort]"), "", false},
+		{team(selector("scopeName: Terminating, operator: Exists")), "", true},
+		{team("scopes: [BestEffort]"), "", true},
+		{team("scopes: [BestEffort]"), "proxy: {resources: {limits: null}}", false},
+		{team("scopes: [CrossNamespacePodAffinity]"), "", true},
+		{team("scopes: [CrossNamespacePodAffinity]"), affinity, false},
+		{team("scopes: [PriorityClass]"), "", true},
+		{team(class("Exists")), "priorityClassName: high", false},
+		{team(class("DoesNotExist")), "", false},
+		{team(class("DoesNotExist")), "priorityClassName: high", true},
+		{team(class("In, values: [high]")), "priorityClassName: high", false},
+		{team(class("In, values: [high]")), "priorityClassName: high\nproxy: {priorityClassName: low}", true},
+		{team(class("NotIn, values: [high]")), "", false},
+		{team(class("NotIn, values: [high]")), "priorityClassName: high", true},
+		{team("scopes: [NotTerminating], " + class("In, values: [high]")), "", true},
+	} {
+		var quotas []map[string]any
+		require.NoError(t, yaml.Unmarshal([]byte("["+c.quotas+"]"), &quotas))
+		installed := objects{}
+		for _, quota := range quotas {
+			installed[fmt.Sprint("ResourceQuota/", at(quota, "metadata", "name"))] = quota
+		}
+		all := mustDeploy(t, "../"+chart, installed, "image: {repository: x}\n"+c.values)
+		assert.Equal(t, c.perNode, all["DaemonSet/cache-proxy"] != nil, c)
+	}
+}
+
+// Rule: M-33.
+func TestOpenShiftGetsNoNewPerNodeProxies(t *testing.T) {
+	const openShift, values = " --api-versions config.openshift.io/v1", "image: {repository: x}\n"
+	for _, c := range []struct {
+		installed objects
+		values    string
+		perNode   bool
+	}{
+		{objects{}, "", false},
+		{objects{}, "proxy: {perNode: true}", true},
+		{mustDeploy(t, "../"+chart, nil, values+"proxy: {perNode: false}"), "", false},
+		{mustDeploy(t, "../"+chart, nil, values), "", true},
+	} {
+		c.installed["ClusterVersion/version"] = map[string]any{}
+		all := mustDeploy(t, "../"+chart, c.installed, values+c.values)
+		require.Equal(t, c.perNode, all["DaemonSet/cache-proxy"] != nil, c.values)
+		require.Equal(t, c.perNode, at(all["Service/cache"], "spec", "trafficDistribution") != nil, c.values)
+	}
+	// Only helm install prints the notes, and only helm template has --api-versions, so a copy renders them as an object.
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS("../"+chart)))
+	notes := `{{ define "notes" }}` + read(t, chart+"/templates/NOTES.txt") + `{{ end }}notes: {{ include "notes" . | quote }}`
+	require.NoError(t, os.WriteFile(dir+"/templates/notes.yaml", []byte(notes), 0o600))
+	for _, values := range []string{"", "proxy.perNode=true"} {
+		out, err := helmOn(t, dir, "template cache --show-only templates/notes.yaml"+openShift, "auth.password=secret,"+values)
+		require.NoError(t, err, out)
+		require.Regexp(t, "(?s)OpenShift.*hang for 15 minutes.*sidecar", out)
+		require.NotContains(t, out, "perNode=true")
+	}
+}
+
+// A node's shutdown, and an eviction of all its pods, stop the applications and the proxies concurrently.
+//
+// Rule: M-33.
+func TestProxiesOutliveApplicationsThatStopWithThem(t *testing.T) {
+	const defaultGraceSeconds, drainSeconds = 30, 5 + 2 // P-7
+	pods := podsOf(rendered(t, ""))
+	for _, name := range []string{"DaemonSet/cache-proxy", "Deployment/cache-proxy"} {
+		sleep := at(at(pods[name], "spec", "containers").([]any)[0], "lifecycle", "preStop", "sleep", "seconds").(int)
+		require.Greater(t, sleep, defaultGraceSeconds, name)
+		require.Greater(t, at(pods[name], "spec", "terminationGracePeriodSeconds"), sleep+drainSeconds, name)
+	}
+}
+
+func TestNotesHaveAConnectionStringForDotNet(t *testing.T) {
+	const want = " cache.shop.svc.cluster.local:6379,password=PASSWORD,syncTimeout=12000,asyncTimeout=12000"
+	for values, end := range map[string]string{"": "\n", "tls.enabled=true,tls.existingSecret=mine": ",ssl=true\n"} {
+		out, err := helm(t, "install cache --namespace shop --dry-run=client", values)
+		require.NoError(t, err, out)
+		_, notes, _ := strings.Cut(out, "\nNOTES:\n")
+		require.Contains(t, notes, want+end)
 	}
 }
 

@@ -7,6 +7,9 @@
 #
 # A Sentinel client on this machine uses 127.0.0.1:26381 to 26383 and the master name mymaster.
 # The Sentinels send it to the proxy.
+#
+# An application that you add to this file connects to proxy:6379. So that it starts after the group
+# and stops before it, give it "depends_on: {proxy: {condition: service_healthy}}".
 name: gosentinel
 
 x-common: &common
@@ -40,6 +43,7 @@ services:
   sentinel-3: {<<: *sentinel, command: [--sentinel, announce-ip, sentinel-3], volumes: ["sentinel-3:/data"], ports: ["127.0.0.1:26383:26380"]}
   proxy:
     <<: *common
+    depends_on: [server-1, server-2, server-3]
     ports: ["127.0.0.1:6380:6379", "127.0.0.1:6384:6380"]
     entrypoint: [
       gosentinel, proxy, "--listen=:6379", "--read-only-listen=:6380", --http=16379, --master=mymaster, "--sentinel=sentinel-1,sentinel-2,sentinel-3",

@@ -66,7 +66,7 @@ sentinel:
 proxy:
   # Adds a proxy on each node, which that node's clients prefer, so that they do not hang when another node is lost.
   # null means true on Kubernetes 1.34 or later, unless you set replicaCount or affinity.podAntiAffinity,
-  # or the namespace has a ResourceQuota for pods, CPU or memory.
+  # a ResourceQuota for pods, CPU or memory counts the proxies, or the cluster is OpenShift.
   perNode: null
   # The proxies of the Deployment, which also serve nodes without a ready proxy. null means 2; 0 needs perNode: true.
   replicaCount: null

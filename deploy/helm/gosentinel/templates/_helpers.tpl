@@ -290,8 +290,7 @@ volumes:
 
 {{/*
 "true" if each node runs a proxy, or else nothing. It is not the default with a podAntiAffinity, which
-could keep the Deployment's proxies and the DaemonSet's off each other's nodes. Nor is it with a quota,
-which the DaemonSet could use up, so that a server's pod could not be recreated.
+could keep the Deployment's proxies and the DaemonSet's off each other's nodes.
 */}}
 {{- define "gosentinel.perNode" -}}
 {{- $proxy := .Values.proxy }}
@@ -299,16 +298,51 @@ which the DaemonSet could use up, so that a server's pod could not be recreated.
 {{- $default := and $isSupported (kindIs "invalid" $proxy.replicaCount) (not ($proxy.affinity).podAntiAffinity) }}
 {{- if kindIs "bool" $proxy.perNode }}
 {{- if $proxy.perNode }}true{{ end }}
-{{- else if and $default (not (include "gosentinel.hasQuota" .)) }}true{{ end }}
+{{- else if $default }}
+{{- /* The DaemonSet could use up a quota, so that a server's pod could not be recreated. */}}
+{{- $isUnsuitable := or (include "gosentinel.isOpenShift" .) (include "gosentinel.hasQuota" .) }}
+{{- /* A release keeps its DaemonSet, because its clients may depend on those proxies' capacity or placement. */}}
+{{- if or (not $isUnsuitable) (lookup "apps/v1" "DaemonSet" .Release.Namespace (print (include "gosentinel.name" .) "-proxy")) }}true{{ end }}
+{{- end }}
 {{- end }}
 
-{{/* "true" if a ResourceQuota would count the per-node proxies, unless the release already has them. */}}
-{{- define "gosentinel.hasQuota" -}}
-{{- $found := false }}
-{{- range (lookup "v1" "ResourceQuota" .Release.Namespace "").items }}
-{{- if regexMatch `"(pods|count/pods|(limits\.|requests\.)?(cpu|memory))"` (.spec.hard | toJson) }}{{ $found = true }}{{ end }}
+{{/* "true" on OpenShift. Its default network ignores trafficDistribution, so a DaemonSet would spread each client over all nodes. */}}
+{{- define "gosentinel.isOpenShift" -}}
+{{ if .Capabilities.APIVersions.Has "config.openshift.io/v1" }}true{{ end }}
 {{- end }}
-{{- if and $found (not (lookup "apps/v1" "DaemonSet" .Release.Namespace (print (include "gosentinel.name" .) "-proxy"))) }}true{{ end }}
+
+{{/* Not empty if the per-node proxies could use up a ResourceQuota. */}}
+{{- define "gosentinel.hasQuota" -}}
+{{- range (lookup "v1" "ResourceQuota" .Release.Namespace "").items }}
+{{- /* Requests count although the proxies' are 0 by default, because an injected sidecar has its own. */}}
+{{- $applies := regexMatch `"(pods|count/pods|(limits\.|requests\.)?(cpu|memory))"` (.spec.hard | toJson) }}
+{{- /* GKE's own quota only protects its control plane, and grows with the nodes. */}}
+{{- $applies = and $applies (ne (toString (.metadata).name) "gke-resource-quotas") }}
+{{- /* A quota counts the pods that are in all of its scopes. */}}
+{{- $scopes := (.spec.scopeSelector).matchExpressions | default list }}
+{{- range .spec.scopes }}{{ $scopes = append $scopes (dict "scopeName" . "operator" "Exists") }}{{ end }}
+{{- range $scopes }}{{ $applies = and $applies (eq (include "gosentinel.proxiesInScope" (list $ .)) "true") }}{{ end }}
+{{- if $applies }}true{{ end }}
+{{- end }}
+{{- end }}
+
+{{/* "true" if a quota's scope can select the proxies, or else "false". Takes (list $ expression). */}}
+{{- define "gosentinel.proxiesInScope" -}}
+{{- $proxy := (first .).Values.proxy }}
+{{- $scope := last . }}
+{{- if eq $scope.scopeName "PriorityClass" }}
+{{- $class := $proxy.priorityClassName | default (first .).Values.priorityClassName }}
+{{- $exists := not (empty $class) }}
+{{- $isListed := has $class (get $scope "values" | default list) }}
+{{- get (dict "Exists" $exists "DoesNotExist" (not $exists) "In" $isListed "NotIn" (not $isListed)) $scope.operator }}
+{{- else if eq $scope.scopeName "BestEffort" }}
+{{- empty (($proxy.resources).limits).memory }}
+{{- else if eq $scope.scopeName "CrossNamespacePodAffinity" }}
+{{- regexMatch `"namespace(s|Selector)"` (toJson $proxy.affinity) }}
+{{- else }}
+{{- /* Terminating selects the pods with a deadline. An unknown scope may select any pod. */}}
+{{- ne $scope.scopeName "Terminating" }}
+{{- end }}
 {{- end }}
 
 {{/* The number of proxies in the Deployment. */}}

@@ -5,6 +5,7 @@
 {{- $_ := set $resources "requests" (mergeOverwrite (last .) ($resources.requests | default dict)) }}
 {{- with first . }}
   {{- include "gosentinel.workload" (list . "proxy" $replicas) | nindent 2 }}
+      terminationGracePeriodSeconds: 45
       containers:
         - name: proxy
           {{- include "gosentinel.image" . | nindent 10 }}
@@ -14,8 +15,9 @@
             - {name: read-only, containerPort: 6380}
             - {name: http, containerPort: 8080}
           resources: {{ toJson $resources }}
-          # The proxy accepts connections until the Service has stopped sending them.
-          lifecycle: {preStop: {sleep: {seconds: 5}}}
+          # The proxy accepts connections until the Service has stopped sending them. A node's shutdown or drain
+          # stops applications concurrently, so the proxy also outlasts their default grace period of 30 s.
+          lifecycle: {preStop: {sleep: {seconds: 35}}}
           {{- include "gosentinel.env" . | nindent 10 }}
             - {name: GOSENTINEL_PROXY_MANAGED_BY, value: helm}
             {{- include "gosentinel.more" (list .Values.proxy.extraEnvVars 12) }}
