@@ -135,14 +135,14 @@ func TestSecretsAreOnlyWhereTheyAreNeeded(t *testing.T) {
 				continue
 			}
 			require.NotEqual(t, ".key", path.Ext(name), "%s is also in %s", name, other)
-			isAppURL := (other == "clients/url" || other == "clients/app-url") && path.Base(name) == "app.pass"
+			isAppURL := slices.Contains([]string{"clients/url", "clients/app-url", "clients/app-dotnet"}, other) && path.Base(name) == "app.pass"
 			if path.Ext(name) == ".pass" && !isAppURL {
 				require.Equal(t, path.Base(name), path.Base(other), "%s is also in %s", name, other)
 			}
 		}
 	}
 	forClients := slices.Sorted(maps.Keys(readTree(t, filepath.Join(root, "clients"))))
-	require.Equal(t, []string{"app-url", "app.pass", "ca.crt", "profile", "prometheus.yml", "proxy-main.conf", "url", "viewer.pass"}, forClients)
+	require.Equal(t, []string{"app-dotnet", "app-url", "app.pass", "ca.crt", "profile", "prometheus.yml", "proxy-main.conf", "url", "viewer.pass"}, forClients)
 }
 
 // The ports are part of the applications' URLs, so they must never change.

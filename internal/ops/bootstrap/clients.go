@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/base64"
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -62,8 +63,10 @@ func (d *deployment) clientDirectory() directory {
 			files["cluster-url"] = slices.Concat(files["cluster-url"], render("url", v), []byte("\n"))
 		}
 	}
+	maps.Copy(files, d.dotNetFiles())
+	conditional := []string{d.ProxyFile(), appDotNet, clusterDotNet} // an outdated one would have old hosts or passwords
 	for name, content := range d.stored[clientsDir] {
-		if files[name] == nil && name != d.ProxyFile() { // an outdated one would have old hosts or passwords
+		if files[name] == nil && !slices.Contains(conditional, name) {
 			files[name] = content
 		}
 	}

@@ -159,4 +159,5 @@ func TestInitPrintsHowToInstallTheProxy(t *testing.T) {
 	instructions, err := Create(t.TempDir(), testGroup, testHosts, createdAt)
 	require.NoError(t, err)
 	require.Contains(t, instructions, "sudo gosentinel install-proxy proxy-main.conf")
+	require.Contains(t, instructions, "clients/app-dotnet")
 }

@@ -36,6 +36,7 @@ type view struct {
 	Node          nodeView
 	// ProxyObstacle says why the directory has no file for the local proxies, or is "".
 	ProxyObstacle string
+	HasDotNet     bool // the directory has connection strings for StackExchange.Redis
 	HasHAProxy    bool // 0.8.0 has written clients/haproxy.cfg
 }
 
@@ -120,5 +121,6 @@ func (d *Directory) HostChangeSteps() string { return d.instructions("hosts-chan
 func (d *deployment) instructions(name string) string {
 	v := d.view()
 	v.ProxyObstacle, v.HasHAProxy = d.proxyObstacle(), d.stored[clientsDir]["haproxy.cfg"] != nil
+	v.HasDotNet = d.stored[clientsDir][appDotNet] != nil
 	return string(render(name, v))
 }

@@ -20,6 +20,10 @@ func (d *Directory) Warnings() (warnings []string) {
 			warnings = append(warnings, filepath.Join(d.root, privateDir, name)+" has a leading or trailing space, which is part of the password")
 		}
 	}
+	if !d.fitsDotNet() {
+		warnings = append(warnings, "a connection string of StackExchange.Redis cannot hold the password of app, which has a comma, an outer space or invalid UTF-8; "+
+			"to get "+localPath(d.root, clientsDir, appDotNet)+", run "+d.ApplyCommand("--rotate app"))
+	}
 	expiry := d.expiryWarning()
 	if expiry != "" {
 		warnings = append(warnings, expiry)
@@ -27,7 +31,7 @@ func (d *Directory) Warnings() (warnings []string) {
 	var readable, tracked []string
 	listed, _ := d.git("", "ls-files", "-z") // Revise reports a git that fails
 	inGit := strings.Split(string(listed), "\x00")
-	for _, pattern := range []string{"private/*.key", "*/*.pass", "*/tls.key", "clients/*url", "clients/proxy-*.conf", "renewed/*/*/tls.key"} {
+	for _, pattern := range []string{"private/*.key", "*/*.pass", "*/tls.key", "clients/*url", "clients/*-dotnet", "clients/proxy-*.conf", "renewed/*/*/tls.key"} {
 		names, _ := fs.Glob(d.disk.FS(), pattern) // the patterns are valid
 		for _, name := range names {
 			if !d.protect(name) {
