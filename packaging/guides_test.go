@@ -64,7 +64,7 @@ func TestComposeStopsTheApplicationFirst(t *testing.T) {
 		require.Equal(t, []string{"sentinel-1", "sentinel-2", "sentinel-3"}, example.Services[server].DependsOn)
 	}
 
-	// Package integration/clients runs this proxy's command and health check.
+	// Package integration/proxy runs this proxy's command and health check.
 	services := yamlBlock(t, "docs/spec/deployment.md", "A local proxy for containers")["services"]
 	require.Equal(t, "service_healthy", at(services, "app", "depends_on", "proxy", "condition"))
 	require.Nil(t, at(services, "proxy", "network_mode"), "it would make the proxy depend on the application")
