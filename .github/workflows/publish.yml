@@ -25,9 +25,9 @@ jobs:
         env:
           GH_TOKEN: ${{ github.token }}
         run: gh run list --repo "$GITHUB_REPOSITORY" --workflow release.yml --commit "$GITHUB_SHA" --status success --json databaseId --jq '.[].databaseId' | grep .
-      - uses: actions/checkout@v4
-      - uses: docker/setup-qemu-action@v3
-      - uses: docker/setup-buildx-action@v3
+      - uses: actions/checkout@v7
+      - uses: docker/setup-qemu-action@v4
+      - uses: docker/setup-buildx-action@v4
       - uses: azure/setup-helm@v4
       - name: Start the image for each platform
         run: |
@@ -55,11 +55,12 @@ jobs:
           sed -i "s|^  repository: \"\"|  repository: $image|" deploy/helm/gosentinel/values.yaml
           helm package deploy/helm/gosentinel --version "$version" --app-version "$version"
           helm push "gosentinel-$version.tgz" "oci://$image/charts"
-      - uses: actions/attest-build-provenance@v3
+      - uses: actions/attest-build-provenance@v4
         with:
           subject-name: ${{ steps.publish.outputs.image }}
           subject-digest: ${{ steps.publish.outputs.digest }}
           push-to-registry: true
-      - uses: actions/attest-build-provenance@v3
+          create-storage-record: false # it would need another permission
+      - uses: actions/attest-build-provenance@v4
         with:
           subject-path: gosentinel-*.tgz
