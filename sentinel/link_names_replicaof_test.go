@@ -23,7 +23,7 @@ type namedGroup struct {
 
 	dns        map[string]string // a missing name does not resolve
 	supervised bool
-	peerIP     string // the peer's report of the master's IP; "" for a peer of 0.8.0
+	peerIP     string // the peer's report of the master's IP; "" if it has sent none
 
 	follows string // "" while the replica claims to be a master
 	link    string // "up", "down" or "sync"
@@ -131,7 +131,7 @@ func TestReplicaGetsNameOrIP(t *testing.T) {
 		{"this Sentinel on the replica's host", namedGroup{master: "db1", ownHost: "db2", peerHost: "db1", supervised: true}, "10.0.0.1", "10.0.0.1"},
 		{"a host without supervisors", namedGroup{master: "db1", ownHost: "db2", peerHost: "db1"}, "10.0.0.1", "db1"},
 		{"Debian", namedGroup{master: "db1", ownHost: "db1", peerHost: "db2", peerIP: "10.0.0.1", supervised: true}, "127.0.1.1", "10.0.0.1"},
-		{"Debian with a peer of 0.8.0", namedGroup{master: "db1", ownHost: "db1", peerHost: "db2", supervised: true}, "127.0.1.1", "db1"},
+		{"Debian without a report", namedGroup{master: "db1", ownHost: "db1", peerHost: "db2", supervised: true}, "127.0.1.1", "db1"},
 		{"an invalid report", namedGroup{master: "db1", ownHost: "db1", peerHost: "db2", peerIP: "NO", supervised: true}, "127.0.1.1", "db1"},
 		{"another IP on the replica's host", namedGroup{master: "db1", ownHost: "db1", peerHost: "db2", peerIP: "192.0.2.1", supervised: true}, "10.0.0.1", "192.0.2.1"},
 		{"another IP on a third host", namedGroup{master: "db1", ownHost: "db1", peerHost: "db3", peerIP: "192.0.2.1", supervised: true}, "10.0.0.1", "db1"},

@@ -42,7 +42,7 @@ func TestOutdatedReplicaIsRememberedUntilItReceivesMore(t *testing.T) {
 
 // Rule: M-73.
 func TestStoppingMasterWaitsHalfItsTimeoutForOutdatedFiles(t *testing.T) {
-	// A supervisor of 0.8.0 reports no timeout.
+	// The timeout is unknown until the Sentinel has learned the master's run ID.
 	for timeout, limit := range map[string]time.Duration{"20000": 10 * time.Second, "600000": time.Minute, "": 10 * time.Second} {
 		c, m, r := linkedShard(t)
 		r.info.RewritingAOF = true

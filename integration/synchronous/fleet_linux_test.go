@@ -41,7 +41,7 @@ func (f fleet) addProxy(password string, options ...string) localProxy {
 	return f.addProxyAt("127.0.0.1:"+strconv.Itoa(f.Bed.Port()), password, options...)
 }
 
-// addProxyAt uses only options that 0.8.0 has too, so that benchmarks can compare with it.
+// addProxyAt uses only options that the last release has too, so that benchmarks can compare with it.
 func (f fleet) addProxyAt(addr, password string, options ...string) localProxy {
 	h := f.Hosts[0]
 	options = append(options, "--master", site.Name, "--sentinel", h.SentinelAddr, "--sentinel", f.Hosts[1].SentinelAddr,

@@ -167,7 +167,7 @@ func (g MemoryGroup) obstacle(limit int64) string {
 	case needed > limit:
 		return fmt.Sprintf("the data needs %s with a margin", mebibytes(needed))
 	case g.IsPartial && g.Present == 0 && !g.IsNew:
-		return "another host is skipped or has an older gosentinel"
+		return "another host is skipped or cannot report its memory"
 	}
 	return ""
 }

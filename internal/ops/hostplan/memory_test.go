@@ -39,7 +39,7 @@ func TestLimit(t *testing.T) {
 		"old data files": {func(g *MemoryGroup, h *MemoryHost) { g.IsNew, g.Hosts[0].Used, h.Stored = true, nil, []string{""} }, 0, "no running server", ""},
 		"skipped":        {func(g *MemoryGroup, _ *MemoryHost) { g.IsPartial = true }, 0, "skipped", ""},
 		"skipped, small": {func(g *MemoryGroup, _ *MemoryHost) { g.IsPartial, g.Present = true, 100*mb }, 100, "", ""},
-		"older hosts":    {func(g *MemoryGroup, _ *MemoryHost) { g.IsPartial, g.Present, g.Hosts = true, 100*mb, nil }, 100, "", ""},
+		"none reports":   {func(g *MemoryGroup, _ *MemoryHost) { g.IsPartial, g.Present, g.Hosts = true, 100*mb, nil }, 100, "", ""},
 	} {
 		g := MemoryGroup{Hosts: []MemoryHost{
 			{Name: "large", Servers: 1, Memory: Memory{Total: 4000 * mb, Used: map[string]int64{"": mb}}},

@@ -59,10 +59,10 @@ const timeoutEdit = "sentinel.conf: sentinel down-after-milliseconds m 7000"
 // Rule: M-52.
 func TestPlanSaysWhyTheSentinelRestarts(t *testing.T) {
 	m := reloadableMachine(t)
-	var isOld atomic.Bool
+	var isDenied atomic.Bool
 	m.startSentinel(func(bool) string {
-		if isOld.Load() {
-			return "-ERR unknown subcommand 'RELOAD'"
+		if isDenied.Load() {
+			return "-NOPERM User admin has no permissions to run the 'sentinel|reload' command"
 		}
 		return "+OK"
 	})
@@ -75,9 +75,9 @@ func TestPlanSaysWhyTheSentinelRestarts(t *testing.T) {
 		require.Contains(t, plan.SentinelReasons[0], reason)
 	}
 	restarts("+ maxclients 500", timeoutEdit, "sentinel.conf: maxclients 500")
-	isOld.Store(true)
-	restarts("unknown subcommand", timeoutEdit)
-	isOld.Store(false)
+	isDenied.Store(true)
+	restarts("NOPERM", timeoutEdit)
+	isDenied.Store(false)
 	m.files["sentinel.conf"] = []byte(strings.Replace(string(m.files["sentinel.conf"]), "+@all", "+ping", 1))
 	restarts("no user admin")
 }

@@ -67,7 +67,7 @@ func (r *run) loggedWarnings() string {
 	}
 	var lines []string
 	for _, m := range r.members {
-		warnings, _ := m.NodeWarnings() // a host with 0.8.0 lacks this request, and the timeout matters more
+		warnings, _ := m.NodeWarnings() // the timeout matters more
 		for _, line := range warnings {
 			lines = appendWarning(lines, line)
 		}

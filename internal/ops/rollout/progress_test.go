@@ -40,7 +40,7 @@ func TestAgentReportsOnlyToARunThatExpectsIt(t *testing.T) {
 	var lines bytes.Buffer
 	h := &agent{steps: &lines}
 	h.report("starting", "")
-	require.Empty(t, lines.String(), "apply of 0.8.0 would take a step for the response")
+	require.Empty(t, lines.String(), "a run without a Reporter would take a step for the response")
 	h.Reports = true
 	h.report("starting", "loading")
 	h.report("starting", "loading")

@@ -2,8 +2,8 @@ package membership
 
 import "math/bits"
 
-// HostLimitLine is the line of a server's configuration that makes its supervisor derive maxmemory. It is
-// a comment, so that a supervisor before 0.9.0 ignores it.
+// HostLimitLine is the line of a server's configuration that makes its supervisor derive maxmemory. The hosts'
+// files store it, so its text must not change.
 const HostLimitLine = "# gosentinel server derives maxmemory from this host's memory, unless a line sets it."
 
 // MasterLimit is the field of the reply to SENTINEL REGISTER that has the master's maxmemory, if it has one.
