@@ -111,3 +111,34 @@ func TestSyncedLengthsOfReleasesOpen(t *testing.T) {
 		require.False(t, s.hasNodeData(), "the file has lost a synced byte")
 	})
 }
+
+// A server that is too full to get a first limit keeps the one that a release has derived.
+//
+// Rule: M-141.
+func TestDerivedLimitsOfReleasesOpen(t *testing.T) {
+	fixtures, err := filepath.Glob("../../testdata/releases/*/limit")
+	require.NoError(t, err)
+	require.NotEmpty(t, fixtures)
+	for _, dir := range fixtures {
+		config, err := readServerConfig([]string{"redis-server", filepath.Join(dir, "server.conf"), "--dir", dir})
+		require.NoError(t, err)
+		config.addHostLimit(config.recordedLimit())
+		want, err := os.ReadFile(filepath.Join(dir, "in-effect"))
+		require.NoError(t, err)
+		require.Equal(t, string(want), config.value("maxmemory"), dir)
+	}
+}
+
+// Each release has recorded a shard that was recreated in epoch 7.
+//
+// Rule: M-105.
+func TestRecreationRecordsOfReleasesOpen(t *testing.T) {
+	records, err := filepath.Glob("../../testdata/releases/*/recreated.s1")
+	require.NoError(t, err)
+	require.NotEmpty(t, records)
+	for _, record := range records {
+		s := &supervisor{Options: Options{Master: "shop/s1", FormingFile: filepath.Join(filepath.Dir(record), "forming")}}
+		require.True(t, s.hasOlderEpoch([]byte("\nvars currentEpoch 6 lastVoteEpoch 0\n")), record)
+		require.False(t, s.hasOlderEpoch([]byte("\nvars currentEpoch 7 lastVoteEpoch 0\n")), record)
+	}
+}

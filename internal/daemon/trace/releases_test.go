@@ -82,7 +82,7 @@ func TestBootOfReleasesIsDecoded(t *testing.T) {
 		return st
 	}
 	boot("e0ea0c9")
-	for _, release := range []string{"6768c3b", "8f7d26f5", "f2ff3428", "b5fb9af5", "09980386", "4e5416a0", "cbc51c09", "50f8d707"} {
+	for _, release := range []string{"6768c3b", "8f7d26f5", "f2ff3428", "b5fb9af5", "09980386", "4e5416a0", "cbc51c09", "50f8d707", "ab6a0480"} {
 		st := boot(release)
 		require.Equal(t, conf.FailoverLimit{Most: 5, Within: 60e9}, st.Masters[0].FailoverLimit)
 		require.Equal(t, "watch", st.Clusters[0].ClusterFailover)

@@ -62,7 +62,7 @@ func TestEveryChangeOfATemplateReachesEarlierEditions(t *testing.T) {
 	editions, err := filepath.Glob("testdata/edition-*")
 	require.NoError(t, err)
 	require.NotEmpty(t, editions)
-	functions := template.FuncMap{"plus": func(a, b int) int { return a + b }, "stamp": func() string { return "" }}
+	functions := template.FuncMap{"address": joinPort, "local": localPath, "plus": func(a, b int) int { return a + b }, "stamp": func() string { return "" }}
 	for _, edition := range editions {
 		files := []string{"parts", "backup.env", "profile", "sentinel.conf", "server.conf", "server.env", "supervisor.conf"}
 		old := template.Must(template.New("").Funcs(functions).ParseFS(os.DirFS(edition), files...))

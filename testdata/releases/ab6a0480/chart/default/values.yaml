@@ -1,0 +1,2 @@
+image: {repository: gosentinel}
+auth: {password: fixture-password}
