@@ -21,13 +21,13 @@ func TestUnits(t *testing.T) {
 	require.NoError(t, os.MkdirAll(units, 0o755))
 	require.NoError(t, os.MkdirAll(filepath.Join(root, "usr/bin"), 0o755))
 	require.NoError(t, os.Symlink("usr/bin", filepath.Join(root, "bin")))
-	for _, p := range []string{"gosentinel", "kill"} {
+	for _, p := range []string{"gosentinel", "kill", "sh", "systemctl", "timeout"} {
 		require.NoError(t, os.WriteFile(filepath.Join(root, "usr/bin", p), nil, 0o755))
 	}
 	for _, target := range []string{"sysinit", "basic", "network-online", "multi-user", "shutdown"} {
 		require.NoError(t, os.WriteFile(filepath.Join(units, target+".target"), []byte("[Unit]\nDescription=x\n"), 0o644))
 	}
-	for _, unit := range []string{"gosentinel.service", "gosentinel-proxy@.service"} {
+	for _, unit := range []string{"gosentinel.service", "gosentinel-proxy@.service", "gosentinel-proxies.service"} {
 		require.NoError(t, os.WriteFile(filepath.Join(units, unit), []byte(read(t, "deploy/systemd/"+unit)), 0o644))
 		require.NotRegexp(t, `(?m)^ProcSubset=pid`, read(t, "deploy/systemd/"+unit), "it hides somaxconn, so the listen backlog falls to 128")
 	}
@@ -45,6 +45,7 @@ func TestUnits(t *testing.T) {
 	}
 	check("gosentinel.service")
 	check("gosentinel-proxy@app.service")
+	require.Empty(t, output(t, "systemd-analyze", "verify", "--man=no", "--root="+root, "gosentinel-proxies.service"))
 	require.NoError(t, os.WriteFile(filepath.Join(dropIn, "scripts.conf"), []byte(read(t, "deploy/systemd/scripts.conf")), 0o644))
 	check("gosentinel.service")
 }

@@ -46,6 +46,7 @@ func installProxyCommand() *cobra.Command {
 
 // Rule: M-69.
 func restartProxiesCommand() *cobra.Command {
+	var reloading string
 	c := &cobra.Command{
 		Use:   "restart-proxies",
 		Short: "Restart this host's proxy services, and keep their clients",
@@ -54,6 +55,9 @@ func restartProxiesCommand() *cobra.Command {
 		Example: "  sudo gosentinel restart-proxies",
 		Args:    arguments(0),
 		RunE: func(c *cobra.Command, _ []string) error {
+			if reloading != "" {
+				return localproxy.ExecReload(c.Context(), reloading)
+			}
 			if os.Geteuid() != 0 {
 				return errNeedsRoot
 			}
@@ -69,6 +73,8 @@ func restartProxiesCommand() *cobra.Command {
 			return failures
 		},
 	}
+	c.Flags().StringVar(&reloading, "exec-reload", "", "run as the ExecReload command of the service gosentinel-proxy@`NAME`")
+	_ = c.Flags().MarkHidden("exec-reload") // the flag exists
 	wrongUsage(c)
 	return c
 }

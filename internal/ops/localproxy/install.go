@@ -86,13 +86,14 @@ func (u unit) checkAddress(address string) error {
 	if filepath.Dir(rest) == u.runtimeDirectory() {
 		return nil
 	}
-	// A hot restart would hide this until the next start, because its temporary process has no sandbox.
 	if network == "unix" && !strings.HasPrefix(rest, "@") {
 		return fmt.Errorf("the proxy cannot listen on %s, because its service has a private /tmp and can create a socket only in %s; "+
 			"use --listen unix:%[2]s/socket", address, u.runtimeDirectory())
 	}
+	// The service would wait for such an address, as it must during a boot.
 	listener, err := net.Listen(network, rest)
-	if errors.Is(err, syscall.EADDRNOTAVAIL) {
+	_, isUnresolved := errors.AsType[*net.DNSError](err)
+	if isUnresolved || errors.Is(err, syscall.EADDRNOTAVAIL) {
 		return fmt.Errorf("the proxy cannot listen on %s; choose another address with --listen: %w", address, err)
 	}
 	if err != nil {

@@ -61,6 +61,7 @@ func TestBadFilesAreRefusedBeforeAnyChange(t *testing.T) {
 		{"proxy-absent.conf", example + "tls-ca-cert-data AAAA\n", "has no certificate", nil},
 		{"proxy-absent.conf", example, "listen: ", []string{"127.0.0.1:70000"}},
 		{"proxy-absent.conf", example, "cannot listen on", []string{"unix:" + filepath.Join(t.TempDir(), "absent", "socket")}},
+		{"proxy-absent.conf", example, "cannot listen on", []string{"mistyped..name:28001"}}, // too malformed for a DNS query
 		{"proxy-absent.conf", example, "another program listens", []string{"unix:" + busy.Addr().String()}},
 	} {
 		_, err := Install(t.Context(), saved(t, tc.name, tc.text), Options{Listen: tc.listen})
@@ -85,7 +86,7 @@ func TestSocketMayBeInTheRuntimeDirectoryOfAStoppedService(t *testing.T) {
 	require.ErrorContains(t, unit("absent").checkAddress("unix:/run/gosentinel-proxy-absent/typo/socket"), "cannot listen on")
 }
 
-// Root can listen in these directories, and so can the temporary process of a hot restart, but not the service.
+// Root can listen in these directories, but not the service.
 //
 // Rule: M-69.
 func TestSocketElsewhereIsRefused(t *testing.T) {

@@ -8,25 +8,16 @@ import (
 	"os"
 	"os/exec"
 	"path"
-	"slices"
 	"strings"
-	"time"
 
 	"gosentinel/internal/ops/bootstrap"
-	"gosentinel/internal/proxy/proxyd"
 )
 
 // These repeat deploy/systemd/gosentinel-proxy@.service.
 const (
 	account    = "gosentinel"
 	unitPrefix = "gosentinel-proxy@"
-	openFiles  = "LimitNOFILE=65535"
-)
-
-const (
-	startTimeout = 10 * time.Second
-	// restartTimeout covers two hot restarts, each of which can wait for a cluster's topology and for slow clients.
-	restartTimeout = time.Minute
+	orderUnit  = "gosentinel-proxies.service"
 )
 
 // errSameProcess says that a hot restart has failed without any effect.
@@ -60,56 +51,47 @@ func isActive(ctx context.Context, service string) bool {
 	return err == nil
 }
 
-// start enables the unit, and returns once it serves with its installed file.
+// start enables the unit, and returns once it listens with its installed file.
 func (u unit) start(ctx context.Context, f file, isRunning bool) error {
 	_, err := run(ctx, "systemctl", "enable", u.service())
 	if err != nil {
 		return err
 	}
 	if isRunning {
-		err = u.hotRestart(ctx, f)
-	} else {
-		_, err = run(ctx, "systemctl", "restart", u.service()) // unlike start, it ends the wait after a failure
+		return u.hotRestart(ctx, f)
 	}
+	_, err = run(ctx, "systemctl", "restart", u.service()) // unlike start, it ends the wait after a failure
 	if err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, startTimeout)
-	defer cancel()
-	addresses := append(slices.Clone(f.Listen), u.control(f))
-	if !poll(ctx, func() bool { return !slices.ContainsFunc(addresses, func(a string) bool { return !accepts(a) }) }) {
-		return fmt.Errorf("%s does not listen; journalctl -u %[1]s shows why", u.service())
+		return fmt.Errorf("%s does not listen; journalctl -u %[1]s shows why: %w", u.service(), err)
 	}
 	return nil
 }
 
-// hotRestart replaces the unit's process and keeps its clients. A temporary process takes them, so the old one exits.
-// systemd then starts the unit again, which takes the clients back. The temporary process is a unit too, so that it
-// keeps serving if this command is interrupted.
+// hotRestart replaces the unit's process and keeps its clients. It is a reload for systemd, so units that depend on
+// this one keep running, and it completes even if this command is interrupted. ExecReload does the work.
 func (u unit) hotRestart(ctx context.Context, f file) error {
 	if !accepts(u.control(f)) {
 		return fmt.Errorf("%s has no control socket for a hot restart; run systemctl restart %[1]s, which closes its connections", u.service())
 	}
-	program, err := os.Executable()
+	// systemd starts a wanted unit only with a start, and an upgrade can add it to a running unit.
+	_, _ = run(ctx, "systemctl", "start", "--no-block", orderUnit) // without it, the end of a shutdown stops the proxy
+	before := u.mainPID(ctx)
+	cmdline, err := os.ReadFile("/proc/" + cmp.Or(before, "0") + "/cmdline")
+	if err == nil {
+		err = writeRequest(u.requestPath(), cmdline)
+	}
 	if err != nil {
-		return err
+		return fmt.Errorf("%s was not restarted: %w", u.service(), err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, restartTimeout)
-	defer cancel()
-	before, temporary := u.mainPID(ctx), "gosentinel-proxy-restart-"+string(u)+".service"
-	// The option --wait would need a D-Bus daemon.
-	_, err = run(ctx, "systemd-run", "--quiet", "--collect", "--unit", temporary, "--uid", account, "--property", openFiles, "--property", "UMask=0077",
-		"--setenv", proxyd.ControlEnv+"="+u.control(f), program, "proxy", u.path())
-	if err != nil {
-		return err
-	}
-	hasEnded := poll(ctx, func() bool { return !isActive(ctx, temporary) })
-	after := u.mainPID(ctx)
-	if hasEnded && after != "" && after == before {
-		return fmt.Errorf("%s %w; journalctl -u %s shows why", u.service(), errSameProcess, temporary)
-	}
-	if !hasEnded || after == "" {
-		return fmt.Errorf("the hot restart of %s did not finish; journalctl -u %[1]s -u %s shows why", u.service(), temporary)
+	_, err = run(ctx, "systemctl", "reload", u.service())
+	isIgnored := os.Remove(u.requestPath()) == nil
+	switch after := u.mainPID(ctx); {
+	case err == nil && isIgnored:
+		return fmt.Errorf("%s was not restarted, because a drop-in or a copy of the unit replaces its ExecReload; systemctl cat %[1]s shows which", u.service())
+	case after == before:
+		return fmt.Errorf("%s %w; journalctl -u %[1]s shows why", u.service(), errSameProcess)
+	case err != nil || after == "":
+		return fmt.Errorf("the hot restart of %s did not finish; journalctl -u %[1]s shows why", u.service())
 	}
 	return nil
 }
@@ -122,7 +104,7 @@ func (u unit) mainPID(ctx context.Context) string {
 
 // Running returns the names of the units that are running.
 func Running(ctx context.Context) (names []string, err error) {
-	out, err := run(ctx, "systemctl", "list-units", "--plain", "--no-legend", "--full", "--state=running", unitPrefix+"*.service")
+	out, err := run(ctx, "systemctl", "list-units", "--plain", "--no-legend", "--full", "--state=running,reload", unitPrefix+"*.service")
 	for line := range strings.Lines(out) {
 		service, _, _ := strings.Cut(strings.TrimSpace(line), " ")
 		names = append(names, strings.TrimSuffix(strings.TrimPrefix(service, unitPrefix), ".service"))
@@ -134,6 +116,9 @@ func Running(ctx context.Context) (names []string, err error) {
 func Restart(ctx context.Context, name string) error {
 	u := unit(name)
 	f, err := readFile(u.path())
+	if err == nil {
+		_, err = run(ctx, "systemctl", "daemon-reload") // make install replaces the unit without this
+	}
 	if err != nil {
 		return fmt.Errorf("%s was not restarted: %w", u.service(), err)
 	}

@@ -3,6 +3,7 @@ package proxyd
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io/fs"
 	"net"
@@ -38,10 +39,13 @@ type doors map[string]*door
 // find gives the doors of the settings: those that there are already, those of a former process,
 // and new ones. After an error, which says which one cannot be opened, no new one is.
 //
+// beforeNetwork accepts an address or host name that does not exist yet. It is false for a reload and
+// a hot restart, where a mistyped address would replace one that works.
+//
 // Rule: P-5, P-100, P-112.
-func (s *server) find(ctx context.Context, set *Settings, former map[string]*os.File) (doors, error) {
+func (s *server) find(ctx context.Context, set *Settings, former map[string]*os.File, beforeNetwork bool) (doors, error) {
 	all, added := doors{}, doors{}
-	s.missing = false
+	missing := false
 	var listenError error
 	var control, http []string
 	if set.HTTP != "" {
@@ -74,7 +78,13 @@ func (s *server) find(ctx context.Context, set *Settings, former map[string]*os.
 				continue
 			}
 			f, err := listener(addr, d.mode, former[name])
-			if err != nil && s.child && d.how != "" {
+			if beforeNetwork && errors.Is(err, syscall.EADDRNOTAVAIL) {
+				s.log.Warn("this host does not have the address " + addr + "; clients can connect as soon as it does")
+				f, err = listenOnAbsentAddress(addr)
+			}
+			_, isUnresolved := errors.AsType[*net.DNSError](err)
+			if err != nil && s.child && d.how != "" || beforeNetwork && isUnresolved {
+				missing = true
 				s.miss(name, err)
 				if d.how != httpSuffix && d.how != controls {
 					listenError = err
@@ -93,6 +103,7 @@ func (s *server) find(ctx context.Context, set *Settings, former map[string]*os.
 			s.log.Info("listening on " + name)
 		}
 	}
+	s.missing = missing
 	s.listenError.Store(&listenError)
 	return all, nil
 }
@@ -118,11 +129,10 @@ func (s *server) updateSocketMode(addr string, mode fs.FileMode) {
 	}
 }
 
-// miss notes that a door is to be tried again.
+// miss logs why a listener is retried, once for each cause.
 //
 // Rule: P-2.
 func (s *server) miss(name string, err error) {
-	s.missing = true
 	if text := err.Error(); s.told[name] != text {
 		s.told[name] = text
 		s.log.Warn("cannot listen on "+name+"; retrying", "error", text)

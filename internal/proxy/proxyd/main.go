@@ -77,6 +77,7 @@ func Run(ctx context.Context, set Settings, reload <-chan Settings, log *slog.Lo
 		return err
 	}
 	s.doors.open()
+	s.notifyReady()
 	if !s.serve(ctx, asking, reload, arrived) {
 		s.drain()
 	}
@@ -92,21 +93,21 @@ func (s *server) serve(ctx, asking context.Context, reload <-chan Settings, arri
 	var successors chan successor
 	var files watchedFiles
 	var verdict isolationVerdict
-	var poll <-chan time.Time
+	var poll, again <-chan time.Time
 	if !s.child { // a Sentinel watches the files of its children
 		files.follow(&s.set)
 		poll = time.Tick(filewatch.Interval)
 	}
 	for ctx.Err() == nil {
 		s.tracking.exposure.listener.Store(s.remoteListener(&s.set))
-		var again <-chan time.Time
 		retry := s.applyVerdict(verdict)
-		if s.missing || retry {
+		if again == nil && (s.missing || retry) { // a new timer would lose to each poll
 			again = time.After(doorAgain)
 		}
 		select {
 		case <-again:
-			if doors, err := s.find(asking, &s.set, nil); err == nil {
+			again = nil
+			if doors, err := s.find(asking, &s.set, nil, s.hasSystemd()); err == nil {
 				s.doors = doors
 				s.doors.open()
 			}
@@ -222,7 +223,7 @@ func newServer(ctx context.Context, set *Settings, from *former, log *slog.Logge
 	err = s.startEngine(set)
 	if err == nil {
 		s.monitor = newMonitor(s.tracking, !set.Sharded())
-		s.doors, err = s.find(ctx, set, from.listeners())
+		s.doors, err = s.find(ctx, set, from.listeners(), from == nil && s.hasSystemd())
 		set.clientName = s.clientName(set)
 	}
 	if err != nil {
@@ -289,7 +290,7 @@ func (s *server) reload(ctx context.Context, next Settings) error {
 		return err
 	}
 	before := s.keys.now.Swap(configs) // who comes to a new door needs them
-	doors, err := s.find(ctx, &next, nil)
+	doors, err := s.find(ctx, &next, nil, false)
 	if err != nil {
 		s.keys.now.Store(before)
 		return err
