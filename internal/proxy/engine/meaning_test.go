@@ -249,25 +249,18 @@ func (r *meaningRun) generateTransaction(selectDB string, mayBeRefused, mayLogIn
 	return append(unit, "EXEC")
 }
 
-// eachBatch calls run for each batch, with its bytes and the steps that get a reply, until it returns false.
-func (r *meaningRun) eachBatch(steps []*step, run func(raw string, answered []*step) bool) {
+// eachBatch empties the server, and calls run for each batch until it returns false.
+func (r *meaningRun) eachBatch(steps []*step, run func(batch []*step) bool) {
 	r.relay.admin.do("FLUSHALL")
-	var raw strings.Builder
-	var answered []*step
-	for _, s := range steps {
-		if raw.WriteString(encode(s.text)); !s.silent {
-			answered = append(answered, s)
-		}
-		if !s.endsBatch {
-			continue
-		}
-		if !run(raw.String(), answered) {
+	for len(steps) > 0 {
+		last := slices.IndexFunc(steps, func(s *step) bool { return s.endsBatch })
+		if !run(steps[:last+1]) {
 			return
 		}
-		if raw.Reset(); s.changesKey {
+		if steps[last].changesKey {
 			r.relay.inEachDatabase("INCR " + watchedKey)
 		}
-		answered = nil
+		steps = steps[last+1:]
 	}
 }
 
@@ -275,8 +268,13 @@ func (r *meaningRun) eachBatch(steps []*step, run func(raw string, answered []*s
 // disturb runs between the pieces, and while the client waits.
 func (r *meaningRun) play(c *client, steps []*step, disturb func()) (connected bool) {
 	connected = true
-	r.eachBatch(steps, func(raw string, answered []*step) bool {
-		for raw != "" {
+	r.eachBatch(steps, func(batch []*step) bool {
+		var texts []string
+		for _, s := range batch {
+			texts = append(texts, s.text)
+		}
+		answered := slices.DeleteFunc(slices.Clone(batch), func(s *step) bool { return s.silent })
+		for raw := encode(texts...); raw != ""; {
 			n := oneOf(r, len(raw), 1+r.IntN(len(raw)))
 			disturb()
 			c.write(raw[:n])
@@ -305,10 +303,11 @@ var helloID = regexp.MustCompile(`id\r\n:\d+`)
 func (r *meaningRun) compareWithDirect() {
 	steps, direct, want := r.generate(nil), dialReal(r.t, r.relay.addr), map[*step]string{}
 	defer direct.conn.Close()
-	r.eachBatch(steps, func(raw string, answered []*step) bool {
-		direct.write(raw)
-		for _, s := range answered {
-			want[s] = direct.read()
+	r.eachBatch(steps, func(batch []*step) bool {
+		for _, s := range batch { // one by one, because Redis 8 can omit the reply to a pipelined AUTH
+			if direct.write(encode(s.text)); !s.silent {
+				want[s] = direct.read()
+			}
 		}
 		return true
 	})

@@ -192,6 +192,17 @@ func TestDeclinedTransactionWithSelectClosesTheClient(t *testing.T) {
 	c.expect(closed)
 }
 
+// Rule: P-112, P-121.
+func TestHotRestartInATransactionWithSelectClosesTheClient(t *testing.T) {
+	h, s := start(t, master)
+	next := h.newEngine(master)
+	next.route(s)
+	c := admitted(h, s)
+	c.send("MULTI", "SELECT 1").expect(ok, queued)
+	h.handOff(next)
+	c.send("EXEC", "SET b 1").expect(aborted, closed)
+}
+
 // Rule: P-121.
 func TestWatchThatWasNotPlacedFailsItsExec(t *testing.T) {
 	each(t, writable, func(t *testing.T, h *harness, s *server) {

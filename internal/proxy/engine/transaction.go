@@ -32,10 +32,9 @@ type transaction struct {
 	conn    *conn  // on which the server has queued all commands so far, or nil
 	aborted bool
 	// refused says that the server has refused a command, so that it will refuse EXEC on conn too.
-	refused bool
-	// incomplete says that text lacks commands, which a previous process has queued on conn.
-	incomplete bool
+	refused    bool
 	selects    bool                   // it contains SELECT
+	lostSelect bool                   // a hot restart has aborted it because of that
 	edits      map[int]func(*request) // finish functions for single results, by position
 }
 
@@ -292,8 +291,8 @@ const replyNoConditions = prefixExecAbort + "gosentinel: 'EXEC' with conditions 
 
 func (s *session) exec(c *command) {
 	t := s.transaction
-	if t != nil && t.incomplete && t.selects {
-		s.ending = true // a hot restart has aborted it, so the next commands would run in the former database
+	if t != nil && t.lostSelect {
+		s.ending = true // the next commands would run in the former database
 	}
 	switch {
 	case t == nil:
@@ -309,9 +308,6 @@ func (s *session) exec(c *command) {
 	case s.watch != nil && s.watch.conn == nil:
 		s.reply(cmp.Or(s.watch.failure, s.nullArray()))
 		s.endTransaction()
-	case t.incomplete && t.conn == nil:
-		s.endTransaction()
-		s.reply(replyMasterChanged)
 	default:
 		t.keepConditions(c)
 		s.sendTransaction(t, true)
@@ -332,8 +328,6 @@ func (s *session) execRefused(t *transaction, c *command) {
 	})
 	r.via, r.detach = t.conn, func(r *request) { r.complete(replyAborted) }
 }
-
-const replyMasterChanged = "-EXECABORT gosentinel: the master changed; transaction not executed\r\n"
 
 // sendTransaction queues the request that executes t. answered says that the client already has
 // the replies to MULTI and the commands.
@@ -362,14 +356,11 @@ func (s *session) sendTransaction(t *transaction, answered bool) {
 		s.preloadScripts(r.via.upstream, r.scripts)
 	}
 	r.detach = func(r *request) {
-		switch {
-		case s.watch != nil:
+		if s.watch != nil {
 			r.complete(s.nullArray())
-		case t.incomplete:
-			r.complete(replyMasterChanged)
-		default:
-			whole(r)
+			return
 		}
+		whole(r)
 	}
 	stateful := answered || s.watch != nil
 	if s.barrier = s.barrier || stateful; stateful || len(r.scripts) > 0 || r.opaque {
