@@ -20,6 +20,7 @@ contents:
   - {src: lib/gosentinel/redis-server, dst: /usr/lib/gosentinel/redis-server}
   - {src: lib/systemd/system/gosentinel.service, dst: /usr/lib/systemd/system/gosentinel.service}
   - {src: lib/systemd/system/gosentinel-proxy@.service, dst: /usr/lib/systemd/system/gosentinel-proxy@.service}
+  - {src: lib/systemd/system/gosentinel-proxies.service, dst: /usr/lib/systemd/system/gosentinel-proxies.service}
   - {src: lib/systemd/system/gosentinel@.service, dst: /usr/lib/systemd/system/gosentinel@.service}
   - {src: lib/systemd/system/gosentinel-server@.service, dst: /usr/lib/systemd/system/gosentinel-server@.service}
   - {src: lib/systemd/system/gosentinel-backup@.service, dst: /usr/lib/systemd/system/gosentinel-backup@.service}

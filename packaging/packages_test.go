@@ -93,6 +93,18 @@ func TestRPM(t *testing.T) {
 }
 
 // Rule: O-91.
+func TestPackageHasEveryUnit(t *testing.T) {
+	root, err := unpacked()
+	require.NoError(t, err)
+	units, err := filepath.Glob("../deploy/systemd/gosentinel*")
+	require.NoError(t, err)
+	require.NotEmpty(t, units)
+	for _, unit := range units {
+		require.FileExists(t, filepath.Join(root, "usr/lib/systemd/system", filepath.Base(unit)))
+	}
+}
+
+// Rule: O-91.
 func TestInstallRPM(t *testing.T) {
 	needs(t, "rpm")
 	got := alone(t, "rpm.sh", t.TempDir(), packageFile(t, rpmMain), packageFile(t, rpmReplace))
