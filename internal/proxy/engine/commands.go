@@ -75,7 +75,7 @@ func (s *session) serve(args [][]byte, raw []byte) bool {
 	handle := handlerOf(c)
 	switch {
 	case handle == nil:
-	case !c.Fits(args) && !s.leavesArityToServer(c):
+	case !c.Fits(args) && !s.mayHaveConditions(c):
 		handle = (*session).wrongArity
 	case c.hasUnknownOptions():
 		handle = (*session).unsupportedOptions

@@ -58,6 +58,8 @@ type session struct {
 	deadline time.Duration
 	// isolatedUntil keeps a client that gets large replies off the shared connections.
 	isolatedUntil time.Duration
+	// lingerUntil is when a client that was turned down is closed even if it still sends; see lingers.
+	lingerUntil time.Duration
 
 	barrier  bool // no request is read until the queue is empty
 	retrying bool // the queue has refused requests
@@ -239,7 +241,9 @@ func (s *session) closeAfterFlush() {
 		s.worker.loop.Stall(s, &s.sock, 0)
 		return
 	}
-	s.close()
+	if !s.lingers() {
+		s.close()
+	}
 }
 
 // abort closes a client to which the proxy can give no correct reply.

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"strings"
+	"time"
 
 	"gosentinel/internal/proxy/catalog"
 )
@@ -101,6 +102,9 @@ func (s *session) fallBack(f fallback, r *request) {
 		s.failWatch(r.reply)
 		r.setReply([]byte(replyOK))
 	default:
+		if w := s.watch; w != nil && w.conn == nil && w.failure == "" && s.temporary(r.reply) {
+			w.failure = string(r.reply) // the outage continues, and after null a library would retry until it ends
+		}
 		r.setReply([]byte(replyOK))
 	}
 }
@@ -110,8 +114,33 @@ func (s *session) fallBack(f fallback, r *request) {
 //
 // Rule: P-121.
 func (s *session) turnDown(c *command, reply string) {
-	s.reject(reply)
-	s.ending = s.ending || c.setsState()
+	if s.reject(reply); s.transaction != nil {
+		s.transaction.abortedByProxy = true
+	}
+	if !c.setsState() {
+		return
+	}
+	s.ending, s.lingerUntil = true, s.worker.now+lingerTime
+	// The library may ignore the reply, and report only a closed connection.
+	s.worker.engine.LogRefusal("closed a client whose next commands depend on a refused command",
+		"command", c.displayName(), "reply", strings.TrimSpace(reply[1:]), "address", s.sock.PeerAddress())
+}
+
+// lingerTime is how long such a client has to read the error.
+const lingerTime = time.Second
+
+// lingers discards the input of a client that was turned down, and reports whether it must stay open for now.
+// Closing a socket with unread input resets it, and a client that is still sending then never reads the error.
+func (s *session) lingers() bool {
+	if s.sock.Ended || s.worker.now >= s.lingerUntil {
+		return false
+	}
+	s.worker.loop.CloseWrite(&s.sock)
+	if s.sock.Use(len(s.sock.Unused())); s.sock.More {
+		s.worker.loop.Reschedule(s)
+	}
+	s.park()
+	return true
 }
 
 // setsState reports whether the client's next commands depend on c.

@@ -170,7 +170,6 @@ func TestStatesThatTheProxyCannotSetCloseTheClient(t *testing.T) {
 		{master, []string{"SCRIPT DEBUG YES"}, "not supported through the proxy"},
 		{master, []string{"CLIENT TRACKING ON REDIRECT 1"}, "not supported through the proxy"},
 		{master, []string{"HELLO 3 SETNAME " + strings.Repeat("n", 20_000)}, "Client names"},
-		{master, []string{"WATCH " + strings.Repeat("k", 65<<20)}, "64 MB limit"},
 	} {
 		h, s := start(t, tc.kind)
 		c := admitted(h, s).send(append(tc.commands, "SET b 1")...)
@@ -180,6 +179,43 @@ func TestStatesThatTheProxyCannotSetCloseTheClient(t *testing.T) {
 		c.expectContains(tc.text)
 		c.expect(closed)
 	}
+	h, s := start(t, master)
+	c := admitted(h, s).write("*2\r\n$5\r\nWATCH\r\n$70000000\r\n" + strings.Repeat("k", 100_000))
+	c.expectContains("64 MB limit")
+	c.expect(closed)
+}
+
+// Rule: P-73, P-121.
+func TestClientOfAnotherDatabaseLearnsTheCause(t *testing.T) {
+	h, s := start(t, cluster)
+	c := admitted(h, s).send("SELECT 1", "SET b 1")
+	c.send(slices.Repeat([]string{"SET b " + strings.Repeat("x", 1000)}, 100)...)
+	require.Equal(t, 1, h.total(), "closing now would reset the connection")
+	c.expect("-ERR DB index is out of range\r\n", closed)
+	require.Regexp(t, `closed a client whose next commands depend on a refused command" command=SELECT reply="ERR DB index is out of range"`, h.logged())
+	h.advance(holdTime)
+	require.Zero(t, h.total())
+}
+
+// Rule: P-73, P-121.
+func TestClusterKeepsClientsOfDatabaseZero(t *testing.T) {
+	h, s := start(t, cluster)
+	c := h.connect().send("SELECT 0", "MULTI", "SELECT 0", "INCR b", "EXEC")
+	s.expect("EXEC SELECT 0; INCR b").reply(array(ok, integer(1)))
+	c.expect(ok, ok, queued, queued, array(ok, integer(1)))
+	c.send("MULTI", "SELECT", "EXEC").expect(ok, "-ERR wrong number of arguments for 'select' command\r\n", aborted)
+	c.roundTrip(s, "GET b")
+}
+
+// Rule: P-121.
+func TestAskingIsAppliedAfterAnOutage(t *testing.T) {
+	h, s := start(t, master)
+	c := admitted(h, s)
+	s.crash()
+	c.send("ASKING").outlastHold().expect(ok)
+	s.recoverFromOutage()
+	c.roundTrip(s, "GET b")
+	require.Equal(t, 1, s.count("ASKING"))
 }
 
 // Rule: P-121.
@@ -190,6 +226,17 @@ func TestDeclinedTransactionWithSelectClosesTheClient(t *testing.T) {
 	s.crash()
 	c.send("EXEC", "SET b 1").outlastHold().expectContains("command not executed")
 	c.expect(closed)
+
+	s.recoverFromOutage()
+	c = admitted(h, s).send("MULTI", "SELECT 1", "WAIT 0 0", "EXEC", "SET b 1")
+	c.expect(ok, queued)
+	c.expectContains("not supported inside MULTI")
+	c.expect(aborted, closed)
+
+	h, s = start(t, master)
+	c = admitted(h, s)
+	s.fill()
+	c.send("WATCH b", "MULTI", "SELECT 1", "EXEC", "SET b 1").expect(ok, ok, queued, "-EXECABORT Transaction discarded because of: "+maxClients[1:], closed)
 }
 
 // Rule: P-112, P-121.
@@ -218,6 +265,12 @@ func TestWatchThatWasNotPlacedFailsItsExec(t *testing.T) {
 		s.recoverFromOutage()
 		c.send("MULTI", "SET b 1", "EXEC").expect(ok, queued, nullArray)
 
+		s.crash()
+		c.send("WATCH b").outlastHold().expect(ok)
+		c.send("MULTI", "SET b 1", "EXEC").outlastHold().expect(ok, queued)
+		c.expectContains("command not executed") // after null, a library would retry for as long as the outage lasts
+		s.recoverFromOutage()
+
 		c.send("WATCH b", "MULTI", "SET b 1", "EXEC")
 		require.True(t, s.expect("EXEC SET b 1").reply(array(ok)).watching)
 		c.expect(ok, ok, queued, array(ok))
@@ -229,6 +282,7 @@ func TestWatchAcrossSlotsFailsItsExec(t *testing.T) {
 	h, first, _ := startCluster(t)
 	c := h.connect()
 	c.send("WATCH b", "WATCH a", "WATCH c", "MULTI", "SET b 1", "EXEC")
+	require.Equal(t, 1, first.count("UNWATCH"), "the next client of that connection must not inherit the watched key")
 	c.expect(ok, crossSlot, ok, ok, queued, "-EXECABORT Transaction discarded because of: "+crossSlot[1:])
 	c.send("WATCH a b", "UNWATCH", "MULTI", "SET b 1", "EXEC")
 	require.False(t, first.expect("EXEC SET b 1").reply(array(ok)).watching)
@@ -274,7 +328,6 @@ func (h *harness) widen(s *server, names ...string) {
 // Rule: P-122.
 func TestClusterRefusesConditionsOfExec(t *testing.T) {
 	h, s := start(t, cluster)
-	h.widen(s, "exec")
 	c := h.connect().send("MULTI", "DECRBY b 80", "EXEC IFEQ b 100")
 	c.expect(ok, queued)
 	c.expectContains("-EXECABORT Transaction discarded because of: gosentinel: 'EXEC' with conditions is not supported")

@@ -32,10 +32,11 @@ type transaction struct {
 	conn    *conn  // on which the server has queued all commands so far, or nil
 	aborted bool
 	// refused says that the server has refused a command, so that it will refuse EXEC on conn too.
-	refused    bool
-	selects    bool                   // it contains SELECT
-	lostSelect bool                   // a hot restart has aborted it because of that
-	edits      map[int]func(*request) // finish functions for single results, by position
+	refused bool
+	selects bool // it contains SELECT
+	// abortedByProxy says that a server would have executed it.
+	abortedByProxy bool
+	edits          map[int]func(*request) // finish functions for single results, by position
 }
 
 // watch is a WATCH in force.
@@ -106,7 +107,7 @@ func (t *transaction) add(s *session, c *command) (problem string) {
 		t.edits[t.count] = edit
 		t.exec.dedicated, t.exec.taints = true, true
 	}
-	t.selects = t.selects || c.Name == "select"
+	t.selects = t.selects || c.Name == "select" && edit != nil
 	t.text = append(t.text, c.raw...)
 	t.count++
 	return ""
@@ -120,7 +121,9 @@ func (s *session) resultEditor(c *command) (edit func(*request), supported bool)
 		return nil, false
 	case !c.Fits(c.args) || c.Name == "unwatch":
 		return nil, true
-	case c.Name == "select" && !s.sharded():
+	case c.Name == "select" && s.sharded():
+		return nil, string(c.args[1]) == "0"
+	case c.Name == "select":
 		db, _ := strconv.Atoi(string(c.args[1]))
 		return func(r *request) { s.db = db }, true
 	case c.Name == "client|setname":
@@ -265,11 +268,11 @@ func (s *session) queueCommand(c *command) {
 	s.enqueue(r)
 }
 
-// leavesArityToServer reports whether c is an EXEC whose further words go to the master. They are
-// conditions since Valkey 9.2, which the catalogue does not know until a server has reported it. An
-// older server refuses them and discards the transaction.
-func (s *session) leavesArityToServer(c *command) bool {
-	return c.Name == "exec" && !s.sharded() && s.transaction != nil && !s.transaction.aborted
+// mayHaveConditions reports whether c is an EXEC with enough words for a condition. Those exist since
+// Valkey 9.2, which the catalogue does not know until a server has reported it. An older server
+// refuses them and discards the transaction.
+func (s *session) mayHaveConditions(c *command) bool {
+	return c.Name == "exec" && len(c.args) > 2 && s.transaction != nil && !s.transaction.aborted
 }
 
 // Rule: P-122.
@@ -291,7 +294,7 @@ const replyNoConditions = prefixExecAbort + "gosentinel: 'EXEC' with conditions 
 
 func (s *session) exec(c *command) {
 	t := s.transaction
-	if t != nil && t.lostSelect {
+	if t != nil && t.selects && (t.abortedByProxy || s.watch != nil && s.watch.failure != "") {
 		s.ending = true // the next commands would run in the former database
 	}
 	switch {
@@ -515,8 +518,8 @@ func (s *session) watchKeys(c *command) {
 func (s *session) failWatch(refusal []byte) {
 	s.endTransaction() // the server forgets the keys that it already watches
 	s.watch = &watch{slot: slots.NoKeys}
-	// Libraries repeat a transaction after null. That helps after an outage, and each attempt waits for
-	// hold. After an immediate refusal they would spin, and never show its cause.
+	// Libraries repeat a transaction after null. That helps if an outage has ended by then.
+	// After an immediate refusal they would spin, and never show its cause.
 	if !s.temporary(refusal) {
 		s.watch.failure = prefixExecAbort + string(refusal[1:])
 	}
