@@ -72,7 +72,8 @@ func TestLocalProxyThroughReboots(t *testing.T) {
 	h.Write("var/worker", worker, 0o644)
 	h.Write("var/units/network.target", "[Unit]\nRefuseManualStart=true\n", 0o644)
 	h.Write("var/units/network-online.target", "[Unit]\nAfter=network.target\n", 0o644)
-	h.addService("networking", "Wants=network.target\nBefore=network.target", once+"ExecStart=-/bin/ip route del blackhole "+db.IP+"\n"+
+	const early = "DefaultDependencies=no\nConflicts=shutdown.target\nBefore=shutdown.target\n" // as ifupdown and networkd are
+	h.addService("networking", early+"Wants=network.target\nBefore=network.target", once+"ExecStart=-/bin/ip route del blackhole "+db.IP+"\n"+
 		"ExecStop=/bin/sh -c 'ip route add blackhole "+db.IP+"; systemctl is-active "+proxyUnit+" >/var/proxy-without-network'")
 	h.addService("docker", "Wants=network-online.target\nAfter=network-online.target", once+"ExecStart=/bin/ip address add 172.17.0.1/32 dev lo\n"+
 		"ExecStop=/bin/ip address del 172.17.0.1/32 dev lo")
@@ -98,16 +99,22 @@ func TestLocalProxyThroughReboots(t *testing.T) {
 	for range 3 {
 		h.run("systemctl stop migration " + proxyUnit + " && systemctl start " + proxyUnit + " migration")
 	}
+	h.run("systemctl restart gosentinel-proxies && systemctl restart gosentinel-prox\\* && systemctl is-active " + proxyUnit)
 	require.NotRegexp(t, `[^-]\.mount`, h.property(proxyUnit, "Requires"), "a shutdown stops a unit as soon as it plans to unmount what that requires")
 
 	// The next boot has no DNS, no bridge and no group, and the proxy is slow to start.
 	h.addService("application", "After=network.target", once+connect("127.0.0.1"))
 	h.addService("container", "After=docker.service", once+connect("172.17.0.1"))
 	h.Write("var/units/"+proxyUnit+".service.d/slow.conf", "[Service]\nExecStartPre=+/bin/sleep 1\n", 0o644)
+	// An unrelated socket that is ordered after the network must not form a cycle.
+	h.Write("var/units/basic.target", "[Unit]\nWants=sockets.target\nAfter=sockets.target\n", 0o644)
+	h.Write("var/units/sockets.target", "[Unit]\nWants=web.socket\n", 0o644)
+	h.Write("var/units/web.socket", "[Unit]\nAfter=network.target\n[Socket]\nListenStream=127.0.0.1:8080\n", 0o644)
+	h.Write("var/units/web.service", "[Service]\nExecStart=/bin/true\n", 0o644)
 	h.run("mv /etc/hosts /var/hosts")
 	shutDown("after the installation")
 	db.run("ip route add blackhole " + h.IP)
-	boot("group down", proxyUnit+" migration application container")
+	boot("group down", proxyUnit+" migration application container basic.target sockets.target web.socket")
 	db.run("ip route del blackhole " + h.IP)
 	h.run("cp /var/hosts /etc")
 	h.awaitOutput("redis-cli -h 172.17.0.1 -p 28000 PING", "PONG")
@@ -127,8 +134,16 @@ func TestLocalProxyThroughReboots(t *testing.T) {
 	boot("with After=docker.service", proxyUnit+" migration")
 	require.Equal(t, "inactive\n", h.run("cat /var/proxy-without-network"), "the proxy stops before the network")
 
-	h.run("rm /var/units/" + proxyUnit + ".service.d/* && echo mistyped >>/etc/gosentinel/proxy-m.conf")
+	h.addService("secrets", "", once+"ExecStart=/bin/sh -c 'sleep 1; touch /run/password'")
+	h.addService("dependent", "Requires="+proxyUnit+".service\nAfter="+proxyUnit+".service", once+connect("127.0.0.1"))
+	h.run("rm /var/units/web.socket /var/units/" + proxyUnit + ".service.d/*")
+	h.Write("var/units/"+proxyUnit+".service.d/password.conf", "[Service]\nExecStart=\n"+
+		"ExecStart=/usr/bin/gosentinel proxy /etc/gosentinel/proxy-m.conf --master-pass-file /run/password\n", 0o644)
 	shutDown("after a boot with After=docker.service")
+	boot("with a late password file", proxyUnit+" dependent")
+
+	h.run("echo mistyped >>/etc/gosentinel/proxy-m.conf")
+	shutDown("with a late password file")
 	boot("with a proxy that cannot start", "")
 }
 
@@ -198,6 +213,13 @@ func TestHotRestartLeavesDependentUnitsAlone(t *testing.T) {
 		old := h.property(proxyUnit, "MainPID")
 		h.script("systemctl daemon-reload", "set -m", "kill -STOP "+old, "gosentinel restart-proxies &",
 			"timeout 60 sh -c 'until systemctl is-active "+proxyUnit+" | grep -q reloading; do sleep 0.02; done'", "kill -KILL -- -$!", "kill -CONT "+old)
+	})
+	step("daemon-reexec", true, func() {
+		old := h.property(proxyUnit, "MainPID")
+		out := h.script("kill -STOP "+old, "gosentinel restart-proxies 2>&1 &",
+			"timeout 60 sh -c 'until systemctl is-active "+proxyUnit+" | grep -q reloading; do sleep 0.02; done'",
+			"systemctl daemon-reexec", "sleep 0.5", "kill -CONT "+old, "wait $! || true")
+		require.NotContains(t, out, "was not restarted", "install-proxy would restore the previous file")
 	})
 	step("watchdog", false, func() {
 		for range 2 { // the first can be the old process's

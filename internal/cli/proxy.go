@@ -40,14 +40,14 @@ func proxyCommand() *cobra.Command {
 			if slices.Contains(args, "--help") || len(args) > 0 && args[0] == "-h" {
 				return cmd.Help()
 			}
-			set, err := proxyd.Parse(args)
+			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGINT, syscall.SIGTERM)
+			defer stop()
+			log := slog.New(slog.NewTextHandler(cmd.OutOrStdout(), nil))
+			set, err := proxyd.ParseAtStart(ctx, args, log)
 			if err != nil {
 				return err
 			}
 			children.ReapIfInit()
-			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGINT, syscall.SIGTERM)
-			defer stop()
-			log := slog.New(slog.NewTextHandler(cmd.OutOrStdout(), nil))
 			return proxyd.Run(ctx, set, reloaded(args, log), log)
 		},
 	}

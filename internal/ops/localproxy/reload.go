@@ -97,7 +97,7 @@ func replaceProcess(ctx context.Context, oldPID int, args []string) error {
 		return err
 	}
 	// The old process stays the main one until it exits, because it keeps serving if the new one fails.
-	// systemd does not act on that exit while this command runs.
+	// systemd does not act on a clean exit while this command runs. After a crash, it restarts the whole unit.
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	poll(ctx, func() bool { return hasExited(oldPID) || hasExited(next.Process.Pid) })

@@ -84,16 +84,26 @@ func (u unit) hotRestart(ctx context.Context, f file) error {
 		return fmt.Errorf("%s was not restarted: %w", u.service(), err)
 	}
 	_, err = run(ctx, "systemctl", "reload", u.service())
+	// systemctl also returns when it loses its connection, as at a daemon-reexec, and the reload then continues.
+	reload, cancel := context.WithTimeout(ctx, handOverTimeout+f.Drain)
+	defer cancel()
+	hasEnded := poll(reload, func() bool { return !u.isReloading(ctx) })
 	isIgnored := os.Remove(u.requestPath()) == nil
 	switch after := u.mainPID(ctx); {
 	case err == nil && isIgnored:
 		return fmt.Errorf("%s was not restarted, because a drop-in or a copy of the unit replaces its ExecReload; systemctl cat %[1]s shows which", u.service())
-	case after == before:
+	case hasEnded && after == before:
 		return fmt.Errorf("%s %w; journalctl -u %[1]s shows why", u.service(), errSameProcess)
 	case err != nil || after == "":
 		return fmt.Errorf("the hot restart of %s did not finish; journalctl -u %[1]s shows why", u.service())
 	}
 	return nil
+}
+
+// isReloading is also true while systemd does not respond.
+func (u unit) isReloading(ctx context.Context) bool {
+	out, err := run(ctx, "systemctl", "show", "--value", "--property", "ActiveState", u.service())
+	return err != nil || strings.TrimSpace(out) == "reloading"
 }
 
 // mainPID returns "" if the unit has no process.

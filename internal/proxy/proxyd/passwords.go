@@ -2,6 +2,7 @@ package proxyd
 
 import (
 	"errors"
+	"io/fs"
 	"log/slog"
 	"maps"
 	"slices"
@@ -26,6 +27,9 @@ var passwordFields = map[string]func(*Settings) *string{
 // Rule: P-8.
 func (s *Settings) readPasswordFile(option, path string) string {
 	values, err := secretfile.Read(option+"-file", path)
+	if errors.Is(err, fs.ErrNotExist) {
+		s.absentPasswordFile = path
+	}
 	if err != nil && !errors.Is(err, conf.ErrNoSecret) {
 		return err.Error()
 	}

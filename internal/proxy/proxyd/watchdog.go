@@ -11,7 +11,9 @@ import (
 )
 
 // hasSystemd reports whether systemd supervises this process, and may thus have started it before the network.
-func (s *server) hasSystemd() bool { return !s.child && os.Getenv("NOTIFY_SOCKET") != "" }
+func (s *server) hasSystemd() bool { return !s.child && startedBySystemd() }
+
+func startedBySystemd() bool { return os.Getenv("NOTIFY_SOCKET") != "" }
 
 // replacedPID returns the unit's main process if the unit's ExecReload has started this one, and otherwise 0.
 // Until that process has exited, systemd rejects this one's notifications with a warning.
