@@ -58,8 +58,6 @@ type session struct {
 	deadline time.Duration
 	// isolatedUntil keeps a client that gets large replies off the shared connections.
 	isolatedUntil time.Duration
-	// lingerUntil is when a client that was turned down is closed even if it still sends; see lingers.
-	lingerUntil time.Duration
 
 	barrier  bool // no request is read until the queue is empty
 	retrying bool // the queue has refused requests
@@ -241,9 +239,7 @@ func (s *session) closeAfterFlush() {
 		s.worker.loop.Stall(s, &s.sock, 0)
 		return
 	}
-	if !s.lingers() {
-		s.close()
-	}
+	s.close()
 }
 
 // abort closes a client to which the proxy can give no correct reply.

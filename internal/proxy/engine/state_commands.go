@@ -2,7 +2,6 @@ package engine
 
 import (
 	"strings"
-	"time"
 
 	"gosentinel/internal/proxy/catalog"
 )
@@ -120,27 +119,10 @@ func (s *session) turnDown(c *command, reply string) {
 	if !c.setsState() {
 		return
 	}
-	s.ending, s.lingerUntil = true, s.worker.now+lingerTime
+	s.ending = true
 	// The library may ignore the reply, and report only a closed connection.
 	s.worker.engine.LogRefusal("closed a client whose next commands depend on a refused command",
 		"command", c.displayName(), "reply", strings.TrimSpace(reply[1:]), "address", s.sock.PeerAddress())
-}
-
-// lingerTime is how long such a client has to read the error.
-const lingerTime = time.Second
-
-// lingers discards the input of a client that was turned down, and reports whether it must stay open for now.
-// Closing a socket with unread input resets it, and a client that is still sending then never reads the error.
-func (s *session) lingers() bool {
-	if s.sock.Ended || s.worker.now >= s.lingerUntil {
-		return false
-	}
-	s.worker.loop.CloseWrite(&s.sock)
-	if s.sock.Use(len(s.sock.Unused())); s.sock.More {
-		s.worker.loop.Reschedule(s)
-	}
-	s.park()
-	return true
 }
 
 // setsState reports whether the client's next commands depend on c.

@@ -186,15 +186,11 @@ func TestStatesThatTheProxyCannotSetCloseTheClient(t *testing.T) {
 }
 
 // Rule: P-73, P-121.
-func TestClientOfAnotherDatabaseLearnsTheCause(t *testing.T) {
+func TestClosedClientOfAnotherDatabaseIsLogged(t *testing.T) {
 	h, s := start(t, cluster)
 	c := admitted(h, s).send("SELECT 1", "SET b 1")
-	c.send(slices.Repeat([]string{"SET b " + strings.Repeat("x", 1000)}, 100)...)
-	require.Equal(t, 1, h.total(), "closing now would reset the connection")
 	c.expect("-ERR DB index is out of range\r\n", closed)
 	require.Regexp(t, `closed a client whose next commands depend on a refused command" command=SELECT reply="ERR DB index is out of range"`, h.logged())
-	h.advance(holdTime)
-	require.Zero(t, h.total())
 }
 
 // Rule: P-73, P-121.
@@ -263,7 +259,8 @@ func TestWatchThatWasNotPlacedFailsItsExec(t *testing.T) {
 		s.crash()
 		c.send("WATCH b").outlastHold().expect(ok)
 		s.recoverFromOutage()
-		c.send("MULTI", "SET b 1", "EXEC").expect(ok, queued, nullArray)
+		c.send("MULTI", "SET b 1", "EXEC").expect(ok, queued)
+		c.expectContains(map[topology]string{master: nullArray, cluster: "command not executed"}[h.topology])
 
 		s.crash()
 		c.send("WATCH b").outlastHold().expect(ok)

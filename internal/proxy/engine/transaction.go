@@ -518,9 +518,11 @@ func (s *session) watchKeys(c *command) {
 func (s *session) failWatch(refusal []byte) {
 	s.endTransaction() // the server forgets the keys that it already watches
 	s.watch = &watch{slot: slots.NoKeys}
-	// Libraries repeat a transaction after null. That helps if an outage has ended by then.
-	// After an immediate refusal they would spin, and never show its cause.
-	if !s.temporary(refusal) {
+	// Libraries repeat a transaction after null, without a limit. That helps only if the cause has ended.
+	switch {
+	case !s.temporary(refusal):
 		s.watch.failure = prefixExecAbort + string(refusal[1:])
+	case s.sharded():
+		s.watch.failure = string(refusal) // any node takes the MULTI, so it does not show that this slot's outage has ended
 	}
 }
