@@ -62,24 +62,39 @@ touch /run/working
 while sleep 0.1; do :; done
 `
 
-// Rule: O-94.
-func TestLocalProxyThroughReboots(t *testing.T) {
-	t.Parallel()
-	h, db := newApplicationHost(t)
-	const once = "Type=oneshot\nRemainAfterExit=true\n"
-	connect := func(ip string) string { return "ExecStart=/bin/bash -c ': </dev/tcp/" + ip + "/28000'\n" }
+const oneshot = "Type=oneshot\nRemainAfterExit=true\n"
+
+func connectsTo(ip string) string { return "ExecStart=/bin/bash -c ': </dev/tcp/" + ip + "/28000'\n" }
+
+// addBootUnits adds a network whose stop cuts the host off from db, Docker's bridge, a worker and a migration.
+func (h *host) addBootUnits(db *host) {
 	h.Write("var/nonlocal-bind", "0", 0o644)
 	h.Write("var/worker", worker, 0o644)
 	h.Write("var/units/network.target", "[Unit]\nRefuseManualStart=true\n", 0o644)
 	h.Write("var/units/network-online.target", "[Unit]\nAfter=network.target\n", 0o644)
 	const early = "DefaultDependencies=no\nConflicts=shutdown.target\nBefore=shutdown.target\n" // as ifupdown and networkd are
-	h.addService("networking", early+"Wants=network.target\nBefore=network.target", once+"ExecStart=-/bin/ip route del blackhole "+db.IP+"\n"+
+	h.addService("networking", early+"Wants=network.target\nBefore=network.target", oneshot+"ExecStart=-/bin/ip route del blackhole "+db.IP+"\n"+
 		"ExecStop=/bin/sh -c 'ip route add blackhole "+db.IP+"; systemctl is-active "+proxyUnit+" >/var/proxy-without-network'")
-	h.addService("docker", "Wants=network-online.target\nAfter=network-online.target", once+"ExecStart=/bin/ip address add 172.17.0.1/32 dev lo\n"+
+	h.addService("docker", "Wants=network-online.target\nAfter=network-online.target", oneshot+"ExecStart=/bin/ip address add 172.17.0.1/32 dev lo\n"+
 		"ExecStop=/bin/ip address del 172.17.0.1/32 dev lo")
 	h.addService("worker", "After=network.target", "KillMode=mixed\nExecStart=/bin/bash /var/worker")
-	h.addService("migration", "After="+proxyUnit+".service", once+connect("127.0.0.1"))
+	h.addService("migration", "After="+proxyUnit+".service", oneshot+connectsTo("127.0.0.1"))
 	h.run("echo 127.0.0.2 app >>/etc/hosts && systemctl start docker worker")
+}
+
+// addLateSocket adds an unrelated socket that is ordered after the network, which must not form a cycle.
+func (h *host) addLateSocket() {
+	h.Write("var/units/basic.target", "[Unit]\nWants=sockets.target\nAfter=sockets.target\n", 0o644)
+	h.Write("var/units/sockets.target", "[Unit]\nWants=web.socket\n", 0o644)
+	h.Write("var/units/web.socket", "[Unit]\nAfter=network.target\n[Socket]\nListenStream=127.0.0.1:8080\n", 0o644)
+	h.Write("var/units/web.service", "[Service]\nExecStart=/bin/true\n", 0o644)
+}
+
+// Rule: O-94.
+func TestLocalProxyThroughReboots(t *testing.T) {
+	t.Parallel()
+	h, db := newApplicationHost(t)
+	h.addBootUnits(db)
 	h.run(installProxy + " --listen 127.0.0.1:28000 --listen 172.17.0.1:28000 --listen app:28000")
 	db.run("redis-cli RPUSH jobs invoice")
 
@@ -103,14 +118,10 @@ func TestLocalProxyThroughReboots(t *testing.T) {
 	require.NotRegexp(t, `[^-]\.mount`, h.property(proxyUnit, "Requires"), "a shutdown stops a unit as soon as it plans to unmount what that requires")
 
 	// The next boot has no DNS, no bridge and no group, and the proxy is slow to start.
-	h.addService("application", "After=network.target", once+connect("127.0.0.1"))
-	h.addService("container", "After=docker.service", once+connect("172.17.0.1"))
+	h.addService("application", "After=network.target", oneshot+connectsTo("127.0.0.1"))
+	h.addService("container", "After=docker.service", oneshot+connectsTo("172.17.0.1"))
 	h.Write("var/units/"+proxyUnit+".service.d/slow.conf", "[Service]\nExecStartPre=+/bin/sleep 1\n", 0o644)
-	// An unrelated socket that is ordered after the network must not form a cycle.
-	h.Write("var/units/basic.target", "[Unit]\nWants=sockets.target\nAfter=sockets.target\n", 0o644)
-	h.Write("var/units/sockets.target", "[Unit]\nWants=web.socket\n", 0o644)
-	h.Write("var/units/web.socket", "[Unit]\nAfter=network.target\n[Socket]\nListenStream=127.0.0.1:8080\n", 0o644)
-	h.Write("var/units/web.service", "[Service]\nExecStart=/bin/true\n", 0o644)
+	h.addLateSocket()
 	h.run("mv /etc/hosts /var/hosts")
 	shutDown("after the installation")
 	db.run("ip route add blackhole " + h.IP)
@@ -134,8 +145,8 @@ func TestLocalProxyThroughReboots(t *testing.T) {
 	boot("with After=docker.service", proxyUnit+" migration")
 	require.Equal(t, "inactive\n", h.run("cat /var/proxy-without-network"), "the proxy stops before the network")
 
-	h.addService("secrets", "", once+"ExecStart=/bin/sh -c 'sleep 1; touch /run/password'")
-	h.addService("dependent", "Requires="+proxyUnit+".service\nAfter="+proxyUnit+".service", once+connect("127.0.0.1"))
+	h.addService("secrets", "", oneshot+"ExecStart=/bin/sh -c 'sleep 1; install -m 600 /dev/null /run/password; sleep 0.5; chown gosentinel /run/password'")
+	h.addService("dependent", "Requires="+proxyUnit+".service\nAfter="+proxyUnit+".service", oneshot+connectsTo("127.0.0.1"))
 	h.run("rm /var/units/web.socket /var/units/" + proxyUnit + ".service.d/*")
 	h.Write("var/units/"+proxyUnit+".service.d/password.conf", "[Service]\nExecStart=\n"+
 		"ExecStart=/usr/bin/gosentinel proxy /etc/gosentinel/proxy-m.conf --master-pass-file /run/password\n", 0o644)
@@ -155,6 +166,12 @@ func (h *host) installOldProxy() {
 	require.NoError(h.site.t, err)
 	h.Write("var/units/"+proxyUnitFile, string(unit), 0o644)
 	h.run("systemctl daemon-reload")
+}
+
+// duringHotRestart runs commands while restart-proxies ($!) waits for the old process ($old), which is stopped.
+func (h *host) duringHotRestart(commands ...string) {
+	h.script(append([]string{"systemctl daemon-reload", "set -m", "old=" + h.property(proxyUnit, "MainPID"), "kill -STOP $old", "gosentinel restart-proxies &",
+		"timeout 60 sh -c 'until systemctl is-active " + proxyUnit + " | grep -q reloading; do sleep 0.02; done'"}, commands...)...)
 }
 
 // The applications have no Restart, and exit if their connection closes.
@@ -209,18 +226,9 @@ func TestHotRestartLeavesDependentUnitsAlone(t *testing.T) {
 		h.run("rm /" + dropIn)
 	})
 	step("interrupted command", true, func() {
-		// The old process is stopped, so that the hot restart cannot finish before the command is killed.
-		old := h.property(proxyUnit, "MainPID")
-		h.script("systemctl daemon-reload", "set -m", "kill -STOP "+old, "gosentinel restart-proxies &",
-			"timeout 60 sh -c 'until systemctl is-active "+proxyUnit+" | grep -q reloading; do sleep 0.02; done'", "kill -KILL -- -$!", "kill -CONT "+old)
+		h.duringHotRestart("kill -KILL -- -$!", "kill -CONT $old")
 	})
-	step("daemon-reexec", true, func() {
-		old := h.property(proxyUnit, "MainPID")
-		out := h.script("kill -STOP "+old, "gosentinel restart-proxies 2>&1 &",
-			"timeout 60 sh -c 'until systemctl is-active "+proxyUnit+" | grep -q reloading; do sleep 0.02; done'",
-			"systemctl daemon-reexec", "sleep 0.5", "kill -CONT "+old, "wait $! || true")
-		require.NotContains(t, out, "was not restarted", "install-proxy would restore the previous file")
-	})
+	step("daemon-reexec", true, func() { h.duringHotRestart("systemctl daemon-reexec", "sleep 0.5", "kill -CONT $old", "wait $!") })
 	step("watchdog", false, func() {
 		for range 2 { // the first can be the old process's
 			h.awaitOutput("test "+h.property(proxyUnit, "WatchdogTimestampMonotonic")+

@@ -44,6 +44,9 @@ func proxyCommand() *cobra.Command {
 			defer stop()
 			log := slog.New(slog.NewTextHandler(cmd.OutOrStdout(), nil))
 			set, err := proxyd.ParseAtStart(ctx, args, log)
+			if ctx.Err() != nil {
+				return nil // a stop is no failure
+			}
 			if err != nil {
 				return err
 			}

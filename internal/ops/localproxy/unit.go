@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path"
 	"strings"
+	"time"
 
 	"gosentinel/internal/ops/bootstrap"
 )
@@ -19,6 +20,9 @@ const (
 	unitPrefix = "gosentinel-proxy@"
 	orderUnit  = "gosentinel-proxies.service"
 )
+
+// startTimeout ends the wait for a service that itself waits for a file.
+const startTimeout = 10 * time.Second
 
 // errSameProcess says that a hot restart has failed without any effect.
 var errSameProcess = errors.New("was not restarted, because the new process has failed")
@@ -60,6 +64,8 @@ func (u unit) start(ctx context.Context, f file, isRunning bool) error {
 	if isRunning {
 		return u.hotRestart(ctx, f)
 	}
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
 	_, err = run(ctx, "systemctl", "restart", u.service()) // unlike start, it ends the wait after a failure
 	if err != nil {
 		return fmt.Errorf("%s does not listen; journalctl -u %[1]s shows why: %w", u.service(), err)
@@ -94,7 +100,7 @@ func (u unit) hotRestart(ctx context.Context, f file) error {
 		return fmt.Errorf("%s was not restarted, because a drop-in or a copy of the unit replaces its ExecReload; systemctl cat %[1]s shows which", u.service())
 	case hasEnded && after == before:
 		return fmt.Errorf("%s %w; journalctl -u %[1]s shows why", u.service(), errSameProcess)
-	case err != nil || after == "":
+	case !hasEnded || after == "":
 		return fmt.Errorf("the hot restart of %s did not finish; journalctl -u %[1]s shows why", u.service())
 	}
 	return nil

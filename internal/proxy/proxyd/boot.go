@@ -6,51 +6,58 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
-	"slices"
 	"time"
 )
 
-const absentFileRetry = 100 * time.Millisecond
+const lateFileRetry = 100 * time.Millisecond
 
 // ParseAtStart is Parse for a new process. systemd starts the proxy before the network, and so before
-// units that deliver passwords or certificates. The proxy waits for those files, because a failed
-// start would also fail every unit that requires it, and systemd does not start those again.
+// units that deliver passwords or certificates. The proxy waits for those files until ctx ends, because a
+// failed start would also fail every unit that requires it, and systemd does not start those again.
 //
 // Rule: O-94.
 func ParseAtStart(ctx context.Context, args []string, log *slog.Logger) (Settings, error) {
 	for logged := ""; ; {
 		set, err := Parse(args)
-		absent := set.absentFile()
-		if absent == "" || !startedBySystemd() || replacedPID() != 0 {
+		if !startedBySystemd() || replacedPID() != 0 {
 			return set, err
 		}
-		if absent != logged {
-			logged = absent
-			log.Warn("waiting for " + absent + ", which does not exist; the proxy starts as soon as it does")
+		cause := set.lateFileError()
+		if cause == nil {
+			return set, err
+		}
+		if cause.Error() != logged {
+			logged = cause.Error()
+			log.Warn("waiting to start until the proxy can read a file; the service cannot see /tmp or home directories", "error", cause)
 		}
 		select {
-		case <-time.After(absentFileRetry):
+		case <-time.After(lateFileRetry):
 		case <-ctx.Done():
-			return set, errors.New("the proxy was stopped while it waited for " + absent)
+			return set, ctx.Err()
 		}
 	}
 }
 
-// absentFile returns a password, certificate or key file that the proxy needs and that does not exist, or "".
-func (s *Settings) absentFile() string {
-	if s.absentPasswordFile != "" {
-		return s.absentPasswordFile
+// isLate reports whether an error can mean that a file has not been written yet, or not been given to the service.
+func isLate(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission)
+}
+
+// lateFileError returns such an error for a password, certificate or key file that the proxy needs, or nil.
+func (s *Settings) lateFileError() error {
+	if s.latePasswordFile != nil {
+		return s.latePasswordFile
 	}
 	if s.CheckFiles() == nil {
-		return "" // the settings may name a file that they do not use
+		return nil // the settings may name a file that they do not use
 	}
-	files := s.TLS.Files()
-	k := slices.IndexFunc(files, func(path string) bool {
-		_, err := os.Stat(path)
-		return path != "" && errors.Is(err, fs.ErrNotExist)
-	})
-	if k < 0 {
-		return ""
+	for _, path := range s.TLS.Files() {
+		f, err := os.Open(path)
+		if err == nil {
+			f.Close()
+		} else if path != "" && isLate(err) {
+			return err
+		}
 	}
-	return files[k]
+	return nil
 }

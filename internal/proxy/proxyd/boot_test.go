@@ -32,7 +32,7 @@ func TestStartWaitsForFilesOnlyAsAService(t *testing.T) {
 					require.Equal(t, waits, time.Since(began) >= time.Minute)
 					if waits {
 						require.NoError(t, err)
-						require.Equal(t, 1, strings.Count(log.String(), "waiting for "+path))
+						require.Equal(t, 1, strings.Count(log.String(), path))
 					}
 				})
 			})

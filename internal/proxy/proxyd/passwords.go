@@ -2,7 +2,6 @@ package proxyd
 
 import (
 	"errors"
-	"io/fs"
 	"log/slog"
 	"maps"
 	"slices"
@@ -27,8 +26,8 @@ var passwordFields = map[string]func(*Settings) *string{
 // Rule: P-8.
 func (s *Settings) readPasswordFile(option, path string) string {
 	values, err := secretfile.Read(option+"-file", path)
-	if errors.Is(err, fs.ErrNotExist) {
-		s.absentPasswordFile = path
+	if isLate(err) {
+		s.latePasswordFile = err
 	}
 	if err != nil && !errors.Is(err, conf.ErrNoSecret) {
 		return err.Error()

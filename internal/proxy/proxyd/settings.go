@@ -73,8 +73,8 @@ type Settings struct {
 
 	clientName    string                     // on the Sentinels; the server derives it from the open listeners
 	passwordFiles map[string]conf.SecretFile // by the option that takes the password inline
-	// absentPasswordFile is a password file that does not exist, which Read has also reported as a problem.
-	absentPasswordFile string
+	// latePasswordFile is why a password file could not be opened, which Read has also reported as a problem.
+	latePasswordFile error
 }
 
 // TLS are the settings of encrypted connections.
