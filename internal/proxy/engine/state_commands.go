@@ -102,7 +102,7 @@ func (s *session) fallBack(f fallback, r *request) {
 		r.setReply([]byte(replyOK))
 	default:
 		if w := s.watch; w != nil && w.conn == nil && w.failure == "" && s.temporary(r.reply) {
-			w.failure = string(r.reply) // the outage continues, and after null a library would retry until it ends
+			w.failWith(r.reply) // the outage continues, and after null a library would retry until it ends
 		}
 		r.setReply([]byte(replyOK))
 	}

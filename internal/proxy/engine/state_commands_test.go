@@ -260,12 +260,12 @@ func TestWatchThatWasNotPlacedFailsItsExec(t *testing.T) {
 		c.send("WATCH b").outlastHold().expect(ok)
 		s.recoverFromOutage()
 		c.send("MULTI", "SET b 1", "EXEC").expect(ok, queued)
-		c.expectContains(map[topology]string{master: nullArray, cluster: "command not executed"}[h.topology])
+		c.expectContains(map[topology]string{master: nullArray, cluster: "-EXECABORT Transaction discarded because of: LOADING"}[h.topology])
 
 		s.crash()
 		c.send("WATCH b").outlastHold().expect(ok)
 		c.send("MULTI", "SET b 1", "EXEC").outlastHold().expect(ok, queued)
-		c.expectContains("command not executed") // after null, a library would retry for as long as the outage lasts
+		c.expectContains("-EXECABORT Transaction discarded because of: LOADING") // after null, a library would retry for as long as the outage lasts
 		s.recoverFromOutage()
 
 		c.send("WATCH b", "MULTI", "SET b 1", "EXEC")

@@ -518,11 +518,12 @@ func (s *session) watchKeys(c *command) {
 func (s *session) failWatch(refusal []byte) {
 	s.endTransaction() // the server forgets the keys that it already watches
 	s.watch = &watch{slot: slots.NoKeys}
-	// Libraries repeat a transaction after null, without a limit. That helps only if the cause has ended.
-	switch {
-	case !s.temporary(refusal):
-		s.watch.failure = prefixExecAbort + string(refusal[1:])
-	case s.sharded():
-		s.watch.failure = string(refusal) // any node takes the MULTI, so it does not show that this slot's outage has ended
+	// Libraries repeat a transaction after null, without a limit. That helps only if an outage has ended,
+	// which a master shows by taking the MULTI. In a cluster, any node takes it.
+	if !s.temporary(refusal) || s.sharded() {
+		s.watch.failWith(refusal)
 	}
 }
+
+// failWith makes EXEC return the cause. After LOADING instead of EXECABORT, redis-py would retry as after null.
+func (w *watch) failWith(refusal []byte) { w.failure = prefixExecAbort + string(refusal[1:]) }
