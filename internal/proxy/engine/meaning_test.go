@@ -73,6 +73,7 @@ var faults = []fault{
 	{name: "crash", begin: func(r *meaningRun) { r.nodes[0].crash(); r.nodes[1].crash() }},
 	{name: "no master", begin: (*meaningRun).routeNowhere},
 	{name: "no lease", begin: func(r *meaningRun) { r.holdWrites(r.nodes...) }},
+	{name: "stalled replicas", begin: (*meaningRun).stallReplication},
 	{name: "maxclients", begin: refusingNew("", "-ERR max number of clients reached\r\n")},
 	{name: "busy script", begin: refusingNew("", "-BUSY Redis is busy running a script.\r\n")},
 	{name: "loading", begin: refusingNew("", loading)},
@@ -136,7 +137,30 @@ func (r *meaningRun) heal() {
 	for _, s := range r.nodes {
 		s.down.Store(false)
 	}
+	r.stallReplicas(false)
 	r.route(r.nodes...)
+}
+
+// stallReplication lets another client's write show the engine that synchronous mode can confirm nothing.
+func (r *meaningRun) stallReplication() {
+	r.stallReplicas(true)
+	other := r.connect().send("DEL {a}absent")
+	for range 8 {
+		r.advance(holdTime / 2)
+	}
+	other.close()
+}
+
+func (r *meaningRun) stallReplicas(stalled bool) {
+	for _, s := range r.nodes {
+		if s.stream == nil {
+			continue
+		}
+		for _, replica := range s.stream.replicas {
+			replica.stalled = stalled
+		}
+		s.stream.acknowledge()
+	}
 }
 
 func (r *meaningRun) routeNowhere() {
