@@ -43,7 +43,7 @@ var alwaysDescribed = strings.Fields(`acl-pubsub-default aclfile bind dir logfil
 var localSettings = strings.Fields(`aclfile announce-ip announce-port bind bind-source-addr daemonize dir logfile pidfile port proc-title-template
 	server_cpulist supervised syslog-ident tls-ca-cert-dir tls-client-key-file-pass tls-key-file-pass tls-port unixsocket unixsocketgroup
 	unixsocketperm gosentinel-external-address gosentinel-external-port gosentinel-external-replica-address
-	gosentinel-history gosentinel-http gosentinel-trace`)
+	gosentinel-history gosentinel-http gosentinel-trace tls-alt-key-file-pass`)
 
 // ownValues return the global `#gosentinel` settings as SENTINEL SETTINGS shows them.
 var ownValues = map[string]func(s *State) []string{

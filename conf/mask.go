@@ -15,7 +15,7 @@ const redacted = "***"
 
 // secretSettings are the settings whose value is a secret, including those of the proxy.
 var secretSettings = strings.Fields(`requirepass masterauth primaryauth tls-key-file-pass tls-client-key-file-pass
-	auth-pass sentinel-pass hello-secret master-pass cluster-pass`)
+	auth-pass sentinel-pass hello-secret master-pass cluster-pass tls-alt-key-file-pass`)
 
 // secretTerms mark an unknown name as that of a secret.
 var secretTerms = strings.Fields("pas pwd secr auth token")

@@ -105,6 +105,7 @@ var unknownNames = []struct {
 		cluster-compatibility-sample-ratio cluster-slot-migration-handoff-max-lag-bytes cluster-slot-migration-write-pause-timeout
 		key-memory-histograms lookahead replica-full-sync-buffer-limit slowlog-entry-max-argc slowlog-entry-max-string-len
 		stream-idmp-duration stream-idmp-maxsize vset-force-single-threaded-execution`},
+	{oldRedis | Valkey8, "tls-groups tls-alt-cert-file tls-alt-key-file tls-alt-key-file-pass"},
 	{Redis70 | Redis72 | anyValkey, "gopher-enabled"},
 	{anyRedis | anyValkey, "sentinel-state-config-file"},
 }

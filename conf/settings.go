@@ -80,6 +80,9 @@ type TLS struct {
 	CertFile            string // `tls-cert-file`
 	KeyFile             string // `tls-key-file`
 	KeyFilePass         Secret // `tls-key-file-pass`
+	AltCertFile         string // `tls-alt-cert-file`, a second certificate for clients
+	AltKeyFile          string // `tls-alt-key-file`
+	AltKeyFilePass      Secret // `tls-alt-key-file-pass`
 	ClientCertFile      string // `tls-client-cert-file`, on outgoing links if set
 	ClientKeyFile       string // `tls-client-key-file`
 	ClientKeyFilePass   Secret // `tls-client-key-file-pass`
@@ -90,6 +93,7 @@ type TLS struct {
 	Protocols           string // `tls-protocols`, as written (C-74)
 	Ciphers             string // `tls-ciphers`
 	CipherSuites        string // `tls-ciphersuites`
+	Groups              string // `tls-groups`
 	PreferServerCiphers bool   // `tls-prefer-server-ciphers`
 	SessionCaching      bool   // `tls-session-caching`; default yes
 	SessionCacheSize    int    // `tls-session-cache-size`, sessions

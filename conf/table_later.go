@@ -75,4 +75,10 @@ var tableLater = []directive{
 	boolean("repl-mptcp", "no"),
 	memory("slot-migration-max-failover-repl-bytes", -1, maxInt64, "0"),
 	integer("tls-auto-reload-interval", 0, maxInt32, "0"),
+	// Valkey 9.2.
+	text("tls-alt-cert-file"),
+	text("tls-alt-key-file"),
+	text("tls-alt-key-file-pass"),
+	// Redis 8.12 and Valkey 9.2.
+	text("tls-groups"),
 }

@@ -209,7 +209,7 @@ func (r *reach) secure() (*tls.Config, error) {
 	if set.Client.CertFile != "" && set.Client.KeyFile != "" {
 		set.Server = set.Client // the server's key need not be readable
 	}
-	set.Client = tlsconf.KeyPair{}
+	set.Client, set.Alternative = tlsconf.KeyPair{}, tlsconf.KeyPair{}
 	if r.certificate != "" {
 		set.Server.CertFile, set.Server.KeyFile = r.certificate, cmp.Or(r.privateKey, r.certificate)
 	}

@@ -131,7 +131,7 @@ func reviewFileUsers(r *conf.Report, users *acl.Users) {
 func checkTLS(r *conf.Report, host *lookHost) {
 	set := *r.Config.Settings.TLS.WithPassphrases(r.Config.State.SecretFiles)
 	var paths []string
-	for _, path := range []*string{&set.CertFile, &set.KeyFile, &set.ClientCertFile, &set.ClientKeyFile, &set.CACertFile, &set.CACertDir} {
+	for _, path := range []*string{&set.CertFile, &set.KeyFile, &set.AltCertFile, &set.AltKeyFile, &set.ClientCertFile, &set.ClientKeyFile, &set.CACertFile, &set.CACertDir} {
 		*path = host.path(*path)
 		paths = append(paths, *path)
 	}

@@ -46,7 +46,7 @@ func (h *lookHost) useSettings(cfg *conf.Config) {
 	}
 	tls := &set.TLS
 	if tls.Port != 0 || tls.Replication || tls.Cluster {
-		for _, path := range []string{tls.CertFile, tls.KeyFile, tls.ClientCertFile, tls.ClientKeyFile, tls.CACertFile, tls.CACertDir} {
+		for _, path := range []string{tls.CertFile, tls.KeyFile, tls.AltCertFile, tls.AltKeyFile, tls.ClientCertFile, tls.ClientKeyFile, tls.CACertFile, tls.CACertDir} {
 			h.use(path, NeedRead)
 		}
 	}

@@ -70,7 +70,7 @@ func (s *startup) loadTLS() error {
 
 // newTLSKeys loads the files of set.
 func newTLSKeys(set conf.TLS) (*tlsKeys, error) {
-	k := &tlsKeys{set: set, files: filewatch.New(set.CertFile, set.KeyFile, set.ClientCertFile, set.ClientKeyFile, set.CACertFile, set.CACertDir)}
+	k := &tlsKeys{set: set, files: filewatch.New(set.CertFile, set.KeyFile, set.AltCertFile, set.AltKeyFile, set.ClientCertFile, set.ClientKeyFile, set.CACertFile, set.CACertDir)}
 	pair, err := k.load()
 	if err != nil {
 		return nil, err
@@ -199,7 +199,8 @@ func TLSSettings(set *conf.TLS) tlsconf.Settings {
 		Server: tlsconf.KeyPair{CertFile: set.CertFile, KeyFile: set.KeyFile, Password: set.KeyFilePass.Reveal()},
 		Client: tlsconf.KeyPair{CertFile: set.ClientCertFile, KeyFile: set.ClientKeyFile, Password: set.ClientKeyFilePass.Reveal()},
 		CAFile: set.CACertFile, CADir: set.CACertDir,
-		Protocols: set.Protocols, Ciphers: set.Ciphers, CipherSuites: set.CipherSuites,
+		Protocols: set.Protocols, Ciphers: set.Ciphers, CipherSuites: set.CipherSuites, Groups: set.Groups,
+		Alternative: tlsconf.KeyPair{CertFile: set.AltCertFile, KeyFile: set.AltKeyFile, Password: set.AltKeyFilePass.Reveal()},
 	}
 }
 

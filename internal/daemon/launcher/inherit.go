@@ -81,6 +81,9 @@ func (k *proxy) inheritCertificates(from *conf.TLS, outgoing bool) (lines [][]st
 	add("tls-auth-clients", from.AuthClients)
 	add("tls-protocols", from.Protocols)
 	add("tls-ciphers", from.Ciphers)
+	add("tls-groups", from.Groups)
+	add("tls-alt-cert-file", from.AltCertFile)
+	add("tls-alt-key-file", from.AltKeyFile)
 	if k.clientKey = own.Client.CertFile == "" || own.Client.KeyFile == ""; k.clientKey {
 		add("tls-client-cert-file", from.ClientCertFile)
 		add("tls-client-key-file", from.ClientKeyFile)
@@ -100,6 +103,7 @@ func (k *proxy) inheritCurrent(state *conf.State, tls *conf.TLS) (lines [][]stri
 	tls = tls.WithPassphrases(state.SecretFiles)
 	if k.serverKey {
 		add("tls-key-file-pass", tls.KeyFilePass.Reveal())
+		add("tls-alt-key-file-pass", tls.AltKeyFilePass.Reveal())
 	}
 	if k.clientKey {
 		add("tls-client-key-file-pass", tls.ClientKeyFilePass.Reveal())

@@ -48,6 +48,9 @@ func Options() []OptionHelp {
 		{"tls-key-file", "<path>", "", "private key for tls-cert-file"},
 		{"tls-key-file-pass", "<password>", "", "passphrase for tls-key-file"},
 		{"tls-key-file-pass-file", "<path>", "", "read the passphrase for tls-key-file from this file"},
+		{"tls-alt-cert-file", "<path>", "", "second certificate, for clients that do not support the algorithm of the first"},
+		{"tls-alt-key-file", "<path>", "", "private key for tls-alt-cert-file"},
+		{"tls-alt-key-file-pass", "<password>", "", "passphrase for tls-alt-key-file"},
 		{"tls-client-cert-file", "<path>", "tls-cert-file", "certificate for outgoing connections"},
 		{"tls-client-key-file", "<path>", "tls-key-file", "private key for tls-client-cert-file"},
 		{"tls-client-key-file-pass", "<password>", "", "passphrase for tls-client-key-file"},
@@ -62,5 +65,6 @@ func Options() []OptionHelp {
 		{"tls-protocols", "<versions>", "TLSv1.2 TLSv1.3", "allowed TLS versions"},
 		{"tls-ciphers", "<list>", "", "allowed ciphers for TLS 1.2, as in sentinel.conf"},
 		{"tls-ciphersuites", "<list>", "", "validated but not applied: Go cannot restrict TLS 1.3 cipher suites"},
+		{"tls-groups", "<list>", "", "allowed key exchange groups, as in sentinel.conf"},
 	}
 }

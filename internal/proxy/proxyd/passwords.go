@@ -119,7 +119,7 @@ func (files PasswordFiles) apply(set *Settings) {
 
 // Files returns the paths of the certificates and keys.
 func (t *TLS) Files() []string {
-	return []string{t.Server.CertFile, t.Server.KeyFile, t.Client.CertFile, t.Client.KeyFile, t.CAFile, t.CADir}
+	return []string{t.Server.CertFile, t.Server.KeyFile, t.Alternative.CertFile, t.Alternative.KeyFile, t.Client.CertFile, t.Client.KeyFile, t.CAFile, t.CADir}
 }
 
 // watchedFiles are the files that a standalone proxy reloads automatically. A key and its

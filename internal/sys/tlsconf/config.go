@@ -18,12 +18,14 @@ import (
 // fields select the defaults.
 type Settings struct {
 	Server        KeyPair
+	Alternative   KeyPair // a second certificate of a listener, for clients that do not support the algorithm of Server
 	Client        KeyPair // for outgoing connections; Server is used unless both files are set
 	CAFile, CADir string
 	CAData        string // further CA certificates, in PEM
 	Protocols     string // tls-protocols
 	Ciphers       string // tls-ciphers, for TLS 1.2 and older
 	CipherSuites  string // tls-ciphersuites, for TLS 1.3
+	Groups        string // tls-groups
 }
 
 // KeyPair names a certificate and its private key. The zero value means no certificate.
@@ -65,9 +67,11 @@ type Material struct {
 
 	server, client []tls.Certificate // at most one each
 	interim        []tls.Certificate // of server
+	alternative    []tls.Certificate // at most one
 	cas            *x509.CertPool    // nil if no CA is configured
 	versions       versions
 	ciphers        []uint16
+	groups         []tls.CurveID
 }
 
 // Load reads and checks everything that s names. Errors are of type *Error.
@@ -85,7 +89,13 @@ func Load(s Settings) (*Material, error) {
 	if err := m.checkSuites13(s.CipherSuites); err != nil {
 		return nil, err
 	}
+	if err := m.selectGroups(s.Groups); err != nil {
+		return nil, err
+	}
 	if m.server, err = loadKeyPair(s.Server); err != nil {
+		return nil, err
+	}
+	if m.alternative, err = loadAlternative(s.Alternative); err != nil {
 		return nil, err
 	}
 	m.client = slices.Clone(m.server)
@@ -106,7 +116,7 @@ func Load(s Settings) (*Material, error) {
 			return nil, &Error{Summary: "tls-ca-cert-data has no certificate"}
 		}
 	}
-	for _, own := range [][]tls.Certificate{m.server, m.client} {
+	for _, own := range [][]tls.Certificate{m.server, m.alternative, m.client} {
 		for i := range own {
 			completeChain(&own[i], cas)
 		}
@@ -127,10 +137,16 @@ func (m *Material) HasCAs() bool { return m.cas != nil && !m.cas.Equal(x509.NewC
 // Server returns the configuration of a listener. authClients is the value of
 // tls-auth-clients. Without a configured CA, no client certificate is accepted.
 func (m *Material) Server(authClients string) *tls.Config {
-	c := m.base(m.server)
+	c := m.base(slices.Concat(m.server, m.alternative))
 	if m.interim != nil {
 		c.Certificates = nil // they would take precedence for a client that sends no server name
-		c.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return m.presented(time.Now()), nil }
+		c.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+			first := m.presented(time.Now())
+			if m.alternative != nil && hello != nil && hello.SupportsCertificate(first) != nil && hello.SupportsCertificate(&m.alternative[0]) == nil {
+				return &m.alternative[0], nil
+			}
+			return first, nil
+		}
 	}
 	if c.ClientCAs = m.cas; c.ClientCAs == nil {
 		c.ClientCAs = x509.NewCertPool() // nil would select the system trust store
@@ -184,6 +200,7 @@ func (m *Material) base(own []tls.Certificate) *tls.Config {
 		MinVersion:       slices.Min(m.versions),
 		MaxVersion:       slices.Max(m.versions),
 		CipherSuites:     m.ciphers,
+		CurvePreferences: m.groups,
 		VerifyConnection: m.versions.check,
 	}
 }

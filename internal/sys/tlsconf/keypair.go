@@ -68,6 +68,14 @@ func loadKeyPair(p KeyPair) ([]tls.Certificate, error) {
 	return []tls.Certificate{cert}, nil
 }
 
+// loadAlternative is loadKeyPair for tls-alt-cert-file and tls-alt-key-file.
+func loadAlternative(p KeyPair) ([]tls.Certificate, error) {
+	if (p.CertFile == "") != (p.KeyFile == "") {
+		return nil, &Error{Summary: "tls-alt-cert-file and tls-alt-key-file must be set together"}
+	}
+	return loadKeyPair(p)
+}
+
 // readChain returns the certificates of a file in PEM form, after checking the first.
 func readChain(path string) (chain []byte, err error) {
 	blocks, damaged, err := readPEM(path)
