@@ -2,8 +2,8 @@ package trial
 
 import "sync"
 
-// logEndBytes is how much of each end of a log is kept. A server names the cause of a failure at the
-// start, and a checker prints its result at the end.
+// logEndBytes is how much of each end of a log is kept. A crash report follows the cause of a failure,
+// and a checker prints its result at the end.
 const logEndBytes = 128 << 10
 
 // Log keeps both ends of a program's output. Any goroutine may use it.

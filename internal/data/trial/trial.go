@@ -83,9 +83,11 @@ func (s Server) command(ctx context.Context, log *Log, args ...string) *exec.Cmd
 }
 
 var (
-	startupMessage = regexp.MustCompile(`^(oO0|WARNING|Configuration loaded|Server initialized)|just started|maxclients|open files`)
-	rejectedLine   = regexp.MustCompile(`>>> '([^\s']*).*\n(.*)`)
-	rejectedRule   = regexp.MustCompile(`Error loading ACL rule.*`)
+	startupMessage = regexp.MustCompile(`^(oO0|WARNING|<lua> Unable to determine|Configuration loaded|Server initialized)|just started|maxclients|open files|^-+$`)
+	// What follows such a message is a crash report, the checker's output or a replica's next attempt.
+	finalMessage = regexp.MustCompile(`^(==> |Guru Meditation|Internal error in RDB|Failed trying to load)|crashed by signal`)
+	rejectedLine = regexp.MustCompile(`>>> '([^\s']*).*\n(.*)`)
+	rejectedRule = regexp.MustCompile(`Error loading ACL rule.*`)
 	// Redis 8 takes an unknown directive for a module's, and logs it with its value.
 	unknownLine = regexp.MustCompile(`Unresolved Configuration.*\n.*>>> '([^\s']*)`)
 	// A rejected ACL rule that names no command, key or channel may be a password.
@@ -110,16 +112,20 @@ func cause(log string, err error) (directive, reason string) {
 	case rejectedRule.MatchString(log):
 		return "user", rejectedRule.FindString(log)
 	}
-	const maxCauses = 3 // a crash report follows them
+	// Any number of harmless warnings can precede the cause, so the last ones count.
+	const maxCauses = 3
 	var causes []string
 	for line := range strings.Lines(log) {
 		_, message, isWarning := strings.Cut(strings.TrimSpace(line), " # ")
-		if isWarning && !startupMessage.MatchString(message) && len(causes) < maxCauses {
+		if isWarning && !startupMessage.MatchString(message) {
 			causes = append(causes, message)
+		}
+		if finalMessage.MatchString(message) {
+			break
 		}
 	}
 	if len(causes) == 0 {
 		return "", fmt.Sprintf("%v %.300s", err, strings.Join(strings.Fields(log), " "))
 	}
-	return "", strings.Join(causes, "; ")
+	return "", strings.Join(causes[max(0, len(causes)-maxCauses):], "; ")
 }
