@@ -235,11 +235,14 @@ func requireClosedBus(t testing.TB, urls, ca string) {
 // It returns a file like cluster-url.
 func startPlainCluster(t *testing.T, bed *testbed.Bed, hosts []*systemd.Host) (urls string) {
 	var addresses []string
-	var text string
+	var text, plainBus string
+	if bed.Programs.Release.AtLeast(testbed.ProductRedis, 8, 12) {
+		plainBus = " --cluster-bus-port-protected-mode no"
+	}
 	for _, h := range hosts {
 		for _, port := range []int{7101, 7102} {
 			h.Run(fmt.Sprintf("mkdir /var/tmp/%[1]d && systemd-run /opt/bin/%[2]s-server --port %[1]d --dir /var/tmp/%[1]d "+
-				"--protected-mode no --cluster-enabled yes --cluster-node-timeout 3000", port, bed.Programs.Release.Product))
+				"--protected-mode no --cluster-enabled yes --cluster-node-timeout 3000%s", port, bed.Programs.Release.Product, plainBus))
 			addresses = append(addresses, fmt.Sprint(h.IP, ":", port))
 		}
 		text += "redis://" + h.IP + ":7101\n"

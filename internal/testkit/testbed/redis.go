@@ -86,6 +86,9 @@ func (b *Bed) PrepareRedis(name string, o RedisOptions) (*Redis, error) {
 	if o.Master != nil {
 		lines = append(lines, fmt.Sprintf("replicaof %s %d", o.Master.Host, o.Master.Port))
 	}
+	if slices.Contains(o.Lines, "cluster-enabled yes") && b.Programs.Release.AtLeast(ProductRedis, 8, 12) {
+		lines = append(lines, "cluster-bus-port-protected-mode no") // a node would not start without TLS
+	}
 	lines = append(lines, o.Lines...)
 	if b.Programs.Release.Before(7, 0) {
 		lines = slices.DeleteFunc(lines, impliedBefore7)

@@ -3,6 +3,7 @@ package testbed
 import (
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -43,6 +44,11 @@ func (r Release) Before(major, minor int) bool {
 	return r.Product == ProductRedis && (r.Major < major || r.Major == major && r.Minor < minor)
 }
 
+// AtLeast reports whether this is a product's release major.minor or a later one.
+func (r Release) AtLeast(product Product, major, minor int) bool {
+	return r.Product == product && (r.Major > major || r.Major == major && r.Minor >= minor)
+}
+
 var versionLine = regexp.MustCompile(`^(Redis|Valkey) server v=(\d{1,4})\.(\d{1,4})\.`)
 
 // releaseOf runs a server program to find out its release.
@@ -58,6 +64,17 @@ func releaseOf(program string) (Release, error) {
 	major, _ := strconv.Atoi(m[2])
 	minor, _ := strconv.Atoi(m[3])
 	return Release{Product(strings.ToLower(m[1])), major, minor}, nil
+}
+
+// FindAtLeast returns a server in GOSENTINEL_TEST_SERVERS with a release or a later one, and whether there is one.
+func FindAtLeast(product Product, major, minor int) (Programs, bool) {
+	for _, dir := range filepath.SplitList(os.Getenv("GOSENTINEL_TEST_SERVERS")) {
+		p, err := FindIn(dir, "")
+		if err == nil && p.Release.AtLeast(product, major, minor) {
+			return p, true
+		}
+	}
+	return Programs{}, false
 }
 
 // FindIn is Find for the Redis or Valkey installation whose programs are in
