@@ -157,9 +157,10 @@ func (s *supervisor) damagedFile(ctx context.Context) string {
 
 var (
 	// newerHeader matches the formats after that of Redis 6.2, which every supported server reads.
-	newerHeader = regexp.MustCompile(`^(REDIS(00[1-9]\d|0[1-9]\d\d|[1-9]\d{3})|VALKEY\d{3})$`)
+	// VCS begins a snapshot that Valkey has compressed as a whole.
+	newerHeader = regexp.MustCompile(`^(REDIS(00[1-9]\d|0[1-9]\d\d|[1-9]\d{3})|VALKEY\d{3})$|^VCS`)
 	// unsupportedFormat matches what the checkers print about such a header if their server cannot load it.
-	unsupportedFormat = regexp.MustCompile(`Can't handle RDB format|Wrong signature|(Foreign|Future) RDB version`)
+	unsupportedFormat = regexp.MustCompile(`Can't handle RDB format|Wrong signature|unsupported RDB stream envelope|(Foreign|Future) RDB version`)
 )
 
 // newerFile returns a file in a format that the server does not support, or "".

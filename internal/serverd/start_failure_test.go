@@ -26,6 +26,7 @@ func TestDataIsSetAsideOnlyIfDamagedAndSpare(t *testing.T) {
 		{"address in use", withAOF, incrementFile, damaged, 1, 3, false, "before it opened its sockets", "aof"},
 		{"damaged manifest", withAOF, manifestFile, "garbage", 1, 3, true, "damaged manifest", "aof"},
 		{"newer format", withAOF, baseFile, newer, 1, 3, true, "format of a newer version", "aof"},
+		{"unknown compression", withAOF, baseFile, "VCS\x7f\x7f\x7f\x7f\x7f\x7f\x7f\x7f", 1, 3, true, "format of a newer version", "aof"},
 		{"intact files", withAOF, incrementFile, setCommand, 1, 3, true, "exited while loading", "aof"},
 		{"damaged file that is not loaded", withSnapshots, incrementFile, damaged, 1, 3, true, "exited while loading", "aof"},
 	} {

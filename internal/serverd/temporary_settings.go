@@ -96,12 +96,13 @@ func (s *supervisor) skipCompression(ctx context.Context) bool {
 	if err != nil {
 		return false
 	}
-	if reply.FieldsOf(answer)[compressionSetting] != "yes" {
+	algorithm := reply.FieldsOf(answer)[compressionSetting]
+	if algorithm == "" || algorithm == "no" {
 		return true
 	}
 	s.Log.Info("turning " + compressionSetting + " off while clients wait for the group")
 	// This comes first, because a command that times out may still take effect.
-	s.data.replacedSettings[compressionSetting] = "yes"
+	s.data.replacedSettings[compressionSetting] = algorithm
 	_, err = s.command(ctx, "CONFIG", "SET", compressionSetting, "no")
 	return err == nil
 }

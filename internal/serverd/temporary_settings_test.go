@@ -30,6 +30,7 @@ func TestStartSkipsCompressionOnce(t *testing.T) {
 	}{
 		{"cold start", withAOF, "yes", []string{replica, "", "sync_full:1 connected_slaves:1"}, off},
 		{"replica is in sync", withAOF, "yes", []string{replica, online, ""}, both},
+		{"another algorithm", withAOF, "lz4", []string{replica, online, ""}, []string{compressionOff, "CONFIG SET rdbcompression lz4"}},
 		{"link is up", withAOF, "yes", []string{replica, replica + " master_link_status:up", replica}, both},
 		{"repeated full sync", withAOF, "yes", []string{"", "sync_full:2 connected_slaves:1"}, both},
 		{"failed rewrite", withAOF, "yes", []string{replica, "aof_last_bgrewrite_status:err"}, both},

@@ -3,6 +3,7 @@ package transfer
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"errors"
 	"fmt"
@@ -35,6 +36,7 @@ type Input struct {
 	chosen      string // the file that was found in a directory
 	isDirectory bool
 	modified    time.Time  // of the last file; zero for a pipe
+	firstSize   int64      // of the first file that is not empty
 	shard       *shardFile // or nil
 	digest      string     // the SHA-256 from a manifest or from an earlier pass, or ""
 }
@@ -73,7 +75,7 @@ func (in *Input) open() error {
 		streams = append(streams, file)
 		info, err := file.Stat()
 		if err == nil && info.Mode().IsRegular() {
-			in.modified = info.ModTime()
+			in.modified, in.firstSize = info.ModTime(), cmp.Or(in.firstSize, info.Size())
 		}
 	}
 	in.stream = io.MultiReader(streams...)

@@ -56,6 +56,9 @@ func (g *Group) inspect(ctx context.Context, local *localServer, s *spool, in *I
 	if err != nil {
 		return err
 	}
+	if s.header.Numbers["ctime"] > 0 {
+		s.madeAt = time.Unix(s.header.Numbers["ctime"], 0)
+	}
 	rest := s.peek(end)
 	switch {
 	case commandStart.Match(rest):
@@ -78,10 +81,10 @@ func (s *spool) snapshotEnd(ctx context.Context, local *localServer) (int64, err
 	if bytes.HasPrefix(s.peek(0), []byte("VALKEY")) && local.info["valkey_version"] == "" {
 		return 0, errors.New("the file has the format of Valkey 9 or later, which Redis cannot load; restore it into a group that runs Valkey")
 	}
-	s.header = datafile.ReadHeader(s.from(0))
-	if s.header.Numbers["ctime"] > 0 {
-		s.madeAt = time.Unix(s.header.Numbers["ctime"], 0)
+	if isCompressed(s.peek(0)) {
+		return s.compressedEnd(ctx)
 	}
+	s.header = datafile.ReadHeader(s.from(0))
 	end, err := checksumEnd(s.from(0))
 	s.hasChecksum = end > 0
 	if err != nil || s.hasChecksum {
@@ -127,7 +130,7 @@ func (g *Group) dropTail(s *spool, complete int64, in *Input) error {
 }
 
 func isSnapshot(head []byte) bool {
-	return bytes.HasPrefix(head, []byte("REDIS")) || bytes.HasPrefix(head, []byte("VALKEY"))
+	return bytes.HasPrefix(head, []byte("REDIS")) || bytes.HasPrefix(head, []byte("VALKEY")) || isCompressed(head)
 }
 
 // describe lets the operator recognize the file.

@@ -58,8 +58,9 @@ type node struct {
 	t *testing.T
 }
 
-func newLab(t *testing.T) *lab {
-	programs := testbed.Find("")
+func newLab(t *testing.T) *lab { return newLabOf(t, testbed.Find("")) }
+
+func newLabOf(t *testing.T, programs testbed.Programs) *lab {
 	if programs.Redis == "" || programs.Release.Before(7, 0) {
 		t.Skip("skipped for want of redis-server 7.0 or later")
 	}

@@ -95,7 +95,12 @@ func (b *Backup) describeCopy(s *server, copies []*server, cause error) {
 // copySnapshot has the server write its own snapshot file, and copies that.
 func (l *localServer) copySnapshot(ctx context.Context, out *snapshotWriter) error {
 	runID, began := l.info["run_id"], time.Now()
-	err := inOrder(
+	reset, err := l.useStandardFormat(ctx)
+	if err != nil {
+		return err
+	}
+	defer reset()
+	err = inOrder(
 		func() error { return l.awaitNoChild(ctx) },
 		func() error { return l.do(ctx, "BGSAVE") },
 		func() error { return l.awaitNoChild(ctx) },

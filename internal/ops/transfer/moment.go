@@ -195,8 +195,8 @@ func (g *Group) spoolMoment(ctx context.Context, local *localServer, s *spool, m
 		}
 		// With aof-use-rdb-preamble no, the base file has commands too.
 		head := make([]byte, headerBytes)
-		_, _ = s.file.ReadAt(head, 0) // that file can be empty
-		if isSnapshot(head) {
+		_, _ = s.file.ReadAt(head, 0)  // that file can be empty
+		if !commandStart.Match(head) { // the server judges the format of a snapshot
 			s.commandsAt = size
 		}
 		_, err = io.CopyBuffer(out, struct{ io.Reader }{commands}, buffer) // its WriteTo would ignore the buffer

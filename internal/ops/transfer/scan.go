@@ -17,10 +17,16 @@ import (
 type scanReport struct {
 	end, keys, expired, databases int64
 	hasModuleData                 bool
+	isRejected                    bool             // the error is the checker's verdict on the file
+	numbers                       map[string]int64 // the numeric fields of the header
 }
 
+// scanOffset begins a line of the checker. In a compressed file, it has two offsets, and the last is that in the file.
+const scanOffset = `\[[\w ,]*offset (\d+)\]`
+
 var (
-	scanFailure = regexp.MustCompile(`RDB ERROR DETECTED ---\n\[offset (\d+)\] (.*)`)
+	scanFailure = regexp.MustCompile(`RDB ERROR DETECTED ---\n` + scanOffset + ` (.*)`)
+	scanField   = regexp.MustCompile(`(?m)^` + scanOffset + ` AUX FIELD (\S+) = '(\d+)'$`)
 	// Valkey's checker reads these formats, which its server loads only with rdb-version-check relaxed.
 	foreignFormat = regexp.MustCompile(`(Foreign|Future) RDB version \d+`)
 )
@@ -36,12 +42,8 @@ func (l *localServer) scan(ctx context.Context, path string) (scanReport, error)
 		return scanReport{}, context.Cause(ctx)
 	case foreignFormat.MatchString(output) && l.config["rdb-version-check"] != "relaxed":
 		return scanReport{}, fmt.Errorf("%s cannot load the file's format version without rdb-version-check relaxed", version)
-	case failure != nil && strings.Contains(failure[2], "EOF"):
-		return scanReport{}, fmt.Errorf("the file is truncated, or damaged near byte %s", failure[1])
-	case failure != nil && strings.Contains(failure[2], "CRC"):
-		return scanReport{}, errors.New("the file is corrupt: its checksum is wrong")
 	case failure != nil:
-		return scanReport{}, fmt.Errorf("%s cannot read the file at byte %s: %.200s", version, failure[1], failure[2])
+		return scanReport{isRejected: true}, explainScanFailure(version, failure[1], failure[2])
 	case err != nil:
 		return scanReport{}, fmt.Errorf("the RDB checker of %s has failed: %w", version, err)
 	}
@@ -57,14 +59,30 @@ func (l *localServer) scan(ctx context.Context, path string) (scanReport, error)
 	r := scanReport{
 		end:           highest(`\[offset (\d+)\] .o/ RDB looks OK`),
 		expired:       highest(`\[info\] (\d+) already expired`),
-		databases:     highest(`\[offset \d+\] Selecting DB ID (\d+)`) + 1,
+		databases:     highest(`\[[\w ,]+\] Selecting DB ID (\d+)`) + 1,
 		hasModuleData: strings.Contains(output, "] MODULE AUX"),
+		numbers:       map[string]int64{},
+	}
+	for _, field := range scanField.FindAllStringSubmatch(output, -1) {
+		r.numbers[field[2]], _ = strconv.ParseInt(field[3], 10, 64)
 	}
 	r.keys = highest(`\[info\] (\d+) keys read`) - r.expired
 	if r.end < 0 || r.expired < 0 {
 		return r, fmt.Errorf("the RDB checker of %s has printed no result", version)
 	}
 	return r, nil
+}
+
+func explainScanFailure(version replication.Version, offset, reason string) error {
+	switch {
+	case strings.Contains(reason, "Wrong signature"):
+		return fmt.Errorf("%s does not know the file's format; a snapshot from rdbcompression lz4 or zstd needs Valkey 9.2 or later", version)
+	case strings.Contains(reason, "EOF"), strings.Contains(reason, "did not end"):
+		return fmt.Errorf("the file is truncated, or damaged near byte %s", offset)
+	case strings.Contains(reason, "CRC"):
+		return errors.New("the file is corrupt: its checksum is wrong")
+	}
+	return fmt.Errorf("%s cannot read the file at byte %s: %.200s", version, offset, reason)
 }
 
 // checkWithoutLoading is for a host that has no memory for a second copy of the data.

@@ -62,6 +62,8 @@ func (c *checker) verify() error {
 		return errors.New("is empty")
 	case !isSnapshot(c.head):
 		return errors.New("is not an RDB file")
+	case isCompressed(c.head):
+		return errors.New("is compressed as a whole, and cannot be verified; set rdbcompression yes")
 	case c.size < headerBytes+trailerBytes || c.tail[0] != endMarker:
 		return errors.New("is truncated")
 	case c.hasChecksum() && c.crc != 0: // the CRC of data followed by its CRC is 0

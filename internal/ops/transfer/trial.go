@@ -35,7 +35,7 @@ const memoryReserve = 48 << 20
 var loadingSetting = regexp.MustCompile(`^((hash|set|zset)-max-.*|(list|stream|array|hll)-.*|databases|proto-max-bulk-len|rdb-version-check)$`)
 
 // sharedSettings are the others that the temporary server takes from the real one.
-var sharedSettings = strings.Fields("client-query-buffer-limit locale-collate rdbcompression sanitize-dump-payload")
+var sharedSettings = strings.Fields("client-query-buffer-limit locale-collate sanitize-dump-payload")
 
 // blockedCommands get secret names, because the server executes whatever the input has. No server
 // writes them to an append-only file.
@@ -58,6 +58,10 @@ func (s *spool) trialConfig(ctx context.Context, temporary *server) ([]string, e
 		if isOfModule || loadingSetting.MatchString(name) || slices.Contains(sharedSettings, name) {
 			lines = append(lines, name+" "+syntax.RedisWord(s.local.config[name]))
 		}
+	}
+	// With the default, its snapshots are never compressed as a whole, so that a backup can be verified.
+	if s.local.config[compressionSetting] == "no" {
+		lines = append(lines, compressionSetting+" no")
 	}
 	if !s.hasChecksum {
 		lines = append(lines, "sanitize-dump-payload yes") // nothing else would find a damaged value
