@@ -284,3 +284,45 @@ func TestAsynchronousGroupKeepsAMasterThatCrashesDuringFullSyncs(t *testing.T) {
 	s.survive("crash", func() { master.run("systemctl kill -s KILL gosentinel-server@mymaster") })
 	require.Equal(t, master.IP, s.master().IP)
 }
+
+// Rule: M-106.
+func TestUpgradeClosesTheClusterBus(t *testing.T) {
+	tier.Gate(t)
+	const lastOpenRelease = "ab6a0480"
+	previous := fixture.Released(t, lastOpenRelease)
+	s := &shop{site: newSite(t, fixture.Programs)}
+	s.members = s.hosts[:3:3]
+	each(s.members, func(h *host) { h.installPackage(previous) })
+	s.run(previous+strings.NewReplacer("gosentinel", "", "--shards 6", "--shards 3").Replace(s.commands("Create a cluster")[0]),
+		"echo tls-session-caching yes >>shop/server.conf", previous+" apply shop")
+	takeSessions := func() map[string][]*testbed.TLSSession { // by the address of the bus
+		all := map[string][]*testbed.TLSSession{}
+		for _, n := range s.nodes() {
+			sessions, err := testbed.TakeTLSSessions(fmt.Sprint(n.Addr.IP, ":", n.Addr.Port))
+			require.NoError(t, err)
+			all[fmt.Sprint(n.Addr.IP, ":", n.Addr.Port+10000)] = sessions
+		}
+		require.Len(t, all, 6)
+		return all
+	}
+	requireBus := func(all map[string][]*testbed.TLSSession, wantsOpen bool) {
+		for bus, sessions := range all {
+			for _, session := range sessions {
+				isOpen, err := session.OpensBus(bus)
+				require.NoError(t, err)
+				require.Equal(t, wantsOpen, isOpen, bus)
+			}
+		}
+	}
+	earlier, wasOpen := takeSessions(), !s.programs.Release.AtLeast(testbed.ProductRedis, 8, 12)
+	requireBus(earlier, wasOpen)
+	each(s.members, func(h *host) { h.installPackage(s.programs.Ours) })
+	const doctor = "gosentinel doctor --check cluster-bus || true"
+	require.Equal(t, wasOpen, strings.Contains(s.members[0].run(doctor), applyShop+" --restart"))
+	s.run(applyShop + " --restart")
+	requireBus(earlier, false)
+	requireBus(takeSessions(), false)
+	require.NotContains(t, s.members[0].run(doctor), "can enter the cluster bus")
+	s.run("echo tls-auth-clients optional >>shop/server.conf", applyShop)
+	requireBus(takeSessions(), false)
+}

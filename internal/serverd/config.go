@@ -121,7 +121,7 @@ func (c *serverConfig) addRules(user string, rules []string) error {
 // arguments returns the server's command line. The "-" makes it read its configuration from standard
 // input. It then has no file in which CONFIG REWRITE could save a role or a password.
 func (c *serverConfig) arguments(host string) []string {
-	args := slices.Concat([]string{"-"}, c.options, []string{"--daemonize", "no", "--supervised", "no", "--replica-announce-ip", host})
+	args := slices.Concat([]string{"-"}, c.options, c.busOptions(), []string{"--daemonize", "no", "--supervised", "no", "--replica-announce-ip", host})
 	if c.isNode() {
 		return args // its role is in nodes.conf
 	}

@@ -166,6 +166,7 @@ func (s *supervisor) reloadConfig(ctx context.Context, config *serverConfig) err
 	}
 	r.status.Restart, r.fileSizes = change.Restart, config.fileSizes
 	s.Log.Info("reloaded the configuration", "changed", strings.Join(change.Live, ", "))
+	s.logBusSettings(config)
 	if len(change.Restart) > 0 {
 		s.Log.Warn("these settings take effect only after a restart", "settings", strings.Join(change.Restart, ", "))
 	}

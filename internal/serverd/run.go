@@ -147,6 +147,8 @@ func (s *supervisor) runServer(signals <-chan os.Signal) (status int, err error)
 	}
 	s.openJournal()
 	s.permitVectorReplay(context.Background())
+	s.permitPlainBus(context.Background())
+	s.logBusSettings(s.config)
 	lines := append(slices.Concat(s.config.bufferDefaults(), s.config.lines), "unixsocket "+syntax.RedisWord(s.control.socket),
 		"user "+localUser+" on "+acl.HashRule(s.control.password)+" +info +client|setname +config|get +config|set +acl|setuser +acl|deluser +shutdown +replicaof +bgrewriteaof +client|pause +client|unpause\n")
 	staleSocket := modifiedAt(s.control.socket)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gosentinel/internal/data/trial"
+	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/sys/readlimit"
 	"gosentinel/internal/wire/syntax"
@@ -59,6 +60,9 @@ func (c *serverConfig) settings() *Settings {
 			name, values = "user "+values[0], values[1:]
 		}
 		s.lines[name] = append(s.lines[name], values)
+	}
+	for _, setting := range c.busSettings() {
+		s.lines[setting.Name] = [][]string{{setting.Value}}
 	}
 	return s
 }
@@ -151,7 +155,7 @@ func (c *serverConfig) trialServer(socket string, user *syscall.Credential) tria
 		lines = append(lines, line)
 	}
 	dir := filepath.Dir(socket)
-	options := slices.Concat(c.options, strings.Fields("--port 0 --tls-port 0 --cluster-enabled no --daemonize no --supervised no --syslog-enabled no --replicaof no one"),
+	options := slices.Concat(c.options, c.busOptions(), strings.Fields("--port 0 --tls-port 0 --cluster-enabled no --daemonize no --supervised no --syslog-enabled no --replicaof no one"),
 		[]string{"--dir", dir, "--unixsocket", socket, "--pidfile", "trial.pid", "--logfile", ""})
 	lines = append(lines, "user "+localUser+" on nopass +ping +config|get +config|set\n")
 	return trial.Server{Program: c.program, Options: options, Config: strings.Join(lines, "\n"), Dir: dir, User: user, Failure: "the server rejects its configuration"}
@@ -173,7 +177,9 @@ func (s *Settings) compare(running *Settings, ask trialClient) (change Change) {
 		if slices.EqualFunc(s.lines[name], running.lines[name], slices.Equal) || slices.Contains(change.Restart, name) {
 			continue
 		}
-		isLive := s.addCommand(&change, name, ask)
+		// A node keeps its bus until it restarts, even if the file no longer has cluster-enabled.
+		wouldOpenBus := running.config.isNode() && !s.config.isNode() && slices.Contains(cluster.BusTLSSettings, name)
+		isLive := !wouldOpenBus && s.addCommand(&change, name, ask)
 		if isLive {
 			change.Live = append(change.Live, name)
 		} else {

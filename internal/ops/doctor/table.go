@@ -41,6 +41,7 @@ var Checks = []Check{
 	{"renamed-commands", "A command that Sentinel sends is renamed or disabled.", (*look).renamedCommands},
 	{"peer-auth", "Peers cannot authenticate to a Sentinel.", (*look).peerAuth},
 	{"open-sentinel", "A Sentinel accepts remote clients without a password.", (*look).openSentinel},
+	{"cluster-bus", "A cluster node's bus admits a TLS client without a certificate.", (*look).clusterBus},
 	{"unfenced", "An isolated master keeps accepting writes.", (*look).unfenced},
 	{"writes-refused", "`min-replicas-to-write` makes the master reject writes, now or after a failover.", (*look).writesRefused},
 	{"empty-restart", "A master without persistence can restart empty and wipe its replicas.", (*look).emptyRestart},
