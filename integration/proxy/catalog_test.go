@@ -7,6 +7,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 )
 
 // recentWrites create a key. Each server knows some of them.
@@ -92,5 +95,50 @@ func recentReadsAreReads(t *testing.T, d *deployment) {
 	}
 	for command, want := range reads {
 		c.expect(want, command)
+	}
+}
+
+// Rule: P-44, P-47, P-49, P-123.
+func TestCommandsOfCurrentServersSurviveASwitchover(t *testing.T) {
+	t.Parallel()
+	inBothModes(t, [3]int{1}, func(t *testing.T, d *deployment) {
+		c := d.connect(t)
+		switch server := dialWire(t, d.master().Addr()); {
+		case server.do("HIMPORT DISCARDALL") == "0":
+			c.expect("OK", "HIMPORT PREPARE fields f")
+			list, sorted := d.connect(t), d.connect(t)
+			list.send("BLMOVEM {b}list {b}to LEFT LEFT 600 EXACTLY 2 BULK")
+			sorted.send("BZMOVE {b}sorted {b}ranks MIN 0 COUNT 2")
+			d.awaitBlocked(t, "default", 2)
+			d.switchover(t)
+			require.Equal(t, "2, 1", c.stepwise("RPUSH {b}list x y", "ZADD {b}sorted 1 m"))
+			list.expectNext("[x y]")
+			sorted.expectNext("[[m 1]]")
+			for _, key := range []string{"a", "b", "c"} { // one on each shard
+				require.Equal(t, "OK, v, 1", c.stepwise("HIMPORT SET "+key+" fields v", "HGET "+key+" f", "BLESS SET "+key+" NO-EVICT"))
+			}
+			require.ElementsMatch(t, []string{"a", "b", "c"}, scanWith(t, c, "BLESS SCAN $cursor NO-EVICT"))
+		case server.do("PHPATHCOUNT {b}paths") == "0":
+			require.NotContains(t, c.do("PHSET {b}paths p FIELDS 1 f v"), "ERR")
+			d.switchover(t)
+			require.Equal(t, []string{"f", "v"}, scanWith(t, c, "PHSCAN {b}paths p $cursor"))
+			require.Equal(t, []string{"p"}, scanWith(t, c, "PHPATHSCAN {b}paths $cursor"))
+		default:
+			tier.NotApplicable(t, "these commands need Redis 8.12 or Valkey 9.2")
+		}
+	})
+}
+
+// scanWith returns the elements of a whole scan.
+func scanWith(t *testing.T, c *wireClient, command string) (elements []string) {
+	for cursor := "0"; ; {
+		c.send(strings.Replace(command, "$cursor", cursor, 1))
+		v, err := c.readValue()
+		require.NoError(t, err)
+		require.Len(t, v.Elems, 2, v.Str)
+		elements = append(elements, testbed.Texts(v.Elems[1])...)
+		if cursor = v.Elems[0].Str; cursor == "0" {
+			return elements
+		}
 	}
 }

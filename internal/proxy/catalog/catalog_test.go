@@ -78,6 +78,7 @@ func TestFlags(t *testing.T) {
 			"config get": Keyless | ReadOnly | Admin | NoData, "config set": Keyless | Admin | NoData, "save": Keyless | Admin | NoMulti,
 			"client": Keyless | Container, "memory": Keyless | Container, "client setname": Keyless,
 			"debug": Keyless | Admin | ConnectionState, "vsim": ReadOnly | Module,
+			"exec": 0, "bless get": ReadOnly, "bless scan": Keyless | ReadOnly, "acl setrole": Keyless | Admin | NoData,
 		} {
 			require.Equal(t, want, c.Find(split(text)).Flags&^Fast, text)
 		}

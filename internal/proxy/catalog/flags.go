@@ -46,10 +46,11 @@ const (
 var (
 	// harmless commands change no data, although servers do not flag them as read-only. The KILL
 	// subcommands are here because a busy server cannot renew its lease.
-	harmless = strings.Fields(`ping echo time info role lastsave lolwut unwatch config|get module|list
+	harmless = strings.Fields(`ping echo time info role lastsave lolwut unwatch config|get config|info module|list
 		command command|count command|docs command|getkeys command|getkeysandflags command|info command|list
 		pubsub|channels pubsub|numpat pubsub|numsub pubsub|shardchannels pubsub|shardnumsub
-		acl|whoami acl|cat acl|genpass acl|dryrun acl|getuser acl|list acl|users
+		acl|whoami acl|cat acl|genpass acl|dryrun acl|getuser acl|list acl|users acl|getrole acl|roles acl|digest
+		bless|get bless|scan backup|list backup|status
 		script|exists script|show script|kill function|kill function|stats function|list function|dump
 		memory|doctor memory|malloc-stats memory|stats slowlog|get slowlog|len commandlog|get commandlog|len hotkeys|get
 		latency|doctor latency|graph latency|histogram latency|history latency|latest
@@ -58,14 +59,14 @@ var (
 		cluster|info cluster|keyslot cluster|links cluster|myid cluster|myshardid cluster|nodes cluster|replicas
 		cluster|shards cluster|slaves cluster|slot-stats cluster|slots`)
 
-	// replicatedState are the harmless commands that show functions, scripts or the number of keys.
+	// replicatedState are the harmless commands that show functions, scripts, keys or their number.
 	replicatedState = strings.Fields(`function|list function|dump script|exists script|show memory|stats
-		cluster|countkeysinslot cluster|getkeysinslot`)
+		cluster|countkeysinslot cluster|getkeysinslot bless|get bless|scan`)
 
 	// serverLocal commands change only the server that executes them. In synchronous mode their replies
 	// must not wait for a barrier, which these commands can block or repair.
 	serverLocal = strings.Fields(`client|pause client|unpause client|kill config|set config|rewrite config|resetstat
-		acl|setuser acl|deluser acl|load acl|save`)
+		acl|setuser acl|deluser acl|setrole acl|delrole acl|load acl|save`)
 
 	// tracked are the other @connection commands whose effect the proxy reproduces, or that have
 	// none on their own connection. Any further command of that category is assumed to leave state.

@@ -33,6 +33,7 @@ var specialKeys = map[string][]keySpec{
 	"migrate":            {{step: 1, parse: migrateKeys}},
 	"xread":              {{step: 1, parse: streamKeys}},
 	"xreadgroup":         {{step: 1, parse: streamKeys}},
+	"exec":               {}, // the proxy never routes by the keys of its conditions (P-122)
 	"pubsub|shardnumsub": {{begin: 2, last: -1, step: 1}},
 }
 

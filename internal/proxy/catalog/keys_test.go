@@ -125,7 +125,7 @@ func TestKeysMatchGetKeys(t *testing.T) {
 				continue
 			}
 			require.Zero(t, c.Flags&UnknownKeys, d.name)
-			notKeys := slices.Contains([]string{"spublish", "ssubscribe", "sunsubscribe", "pubsub|shardnumsub", "clusterscan"}, d.name)
+			notKeys := slices.Contains([]string{"spublish", "ssubscribe", "sunsubscribe", "pubsub|shardnumsub", "clusterscan", "exec"}, d.name)
 			if c.Flags&Container != 0 || notKeys || d.legacy && d.name == "pfdebug" { // its arity and key differ in Redis 6.2
 				continue
 			}

@@ -88,7 +88,9 @@ func TestTable(t *testing.T) {
 			}
 			require.True(t, ok, "%s is missing; run this test with -rewrite", d.name)
 			require.Equal(t, known.arity, widerArity(known.arity, d.arity), d.name)
-			require.Equal(t, d.keys, known.keys, d.name)
+			if specialKeys[d.name] == nil {
+				require.Equal(t, d.keys, known.keys, d.name)
+			}
 			require.Equal(t, d.command().Flags&^NoMulti, known.command().Flags&^NoMulti, d.name)
 		}
 	})

@@ -46,6 +46,10 @@ func timeoutPosition(args [][]byte) int {
 		return len(args) - 1
 	case "blmpop", "bzmpop":
 		return min(1, len(args)-1)
+	case "bzmove":
+		return min(4, len(args)-1)
+	case "blmovem":
+		return min(5, len(args)-1)
 	case "xread", "xreadgroup":
 		if timeout := catalog.StreamTimeout(args); len(timeout) > 0 {
 			return slices.IndexFunc(args, func(arg []byte) bool { return len(arg) > 0 && &arg[0] == &timeout[0] })

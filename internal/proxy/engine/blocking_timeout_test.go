@@ -26,6 +26,7 @@ func (s *server) expectRemaining(format string, end time.Duration) *call {
 func TestRepeatedCommandGetsItsRemainingTime(t *testing.T) {
 	for format, timeout := range map[string]string{
 		"BLPOP a %s": "12", "BLMOVE a a LEFT LEFT %s": "12.0", "BLMPOP %s 1 a LEFT": "1.2e1",
+		"BLMOVEM a a LEFT LEFT %s COUNT 2 BULK": "12", "BZMOVE a a MIN %s COUNT 2": "12",
 		"XREAD BLOCK %s STREAMS a 0": "12000", "XREADGROUP GROUP g c BLOCK %s STREAMS a >": "12000",
 	} {
 		each(t, writable, func(t *testing.T, h *harness, s *server) {

@@ -45,7 +45,7 @@ func shardedHandler(c *command) handler {
 		return func(s *session, c *command) { s.askAll(c, c.raw, nil) }
 	case c.Name == "info" || c.Name == "config|get":
 		return func(s *session, c *command) { s.forward(c).finish = standalone }
-	case c.Name == "scan":
+	case scansKeyspace(c):
 		return func(s *session, c *command) { s.forward(c) }
 	case c.Name == "swapdb":
 		return replying(replyNoSuchDB)

@@ -57,6 +57,9 @@ func handlerOf(c *command) handler {
 	case "sync", "psync", "replconf", "replicaof", "slaveof", "failover", "monitor":
 		return (*session).unsupported
 	}
+	if changesFieldsets(c) {
+		return (*session).changeFieldsets
+	}
 	if c.Flags&catalog.Keyless != 0 && strings.HasPrefix(c.Name, "client") {
 		return clientHandler(c)
 	}

@@ -11,7 +11,7 @@ import (
 func managedByApply(o *engine.Options) { o.ManagedBy = managed.Apply }
 
 var configChanges = []string{
-	"ACL SETUSER u on", "acl DelUser u", "ACL LOAD", "ACL SAVE", "config rewrite", "MODULE LOAD m.so", "MODULE LOADEX m.so", "MODULE UNLOAD m",
+	"ACL SETUSER u on", "acl DelUser u", "ACL SETROLE r +get", "ACL DELROLE r", "ACL LOAD", "ACL SAVE", "config rewrite", "MODULE LOAD m.so", "MODULE LOADEX m.so", "MODULE UNLOAD m",
 }
 
 // Rule: P-120.

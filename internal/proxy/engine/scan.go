@@ -18,14 +18,19 @@ func cursorPosition(c *command) int {
 	switch c.Name {
 	case "scan":
 		at = 1
-	case "hscan", "sscan", "zscan":
+	case "hscan", "sscan", "zscan", "bless|scan":
 		at = 2
+	case "phscan": // the cursor of PHPATHSCAN is a path, which every server understands
+		at = 3
 	}
 	if at >= len(c.args) {
 		return 0
 	}
 	return at
 }
+
+// scansKeyspace reports whether a scan has to visit every shard of a cluster.
+func scansKeyspace(c *command) bool { return c.Name == "scan" || c.Name == "bless|scan" }
 
 // restartNoticeTime is how long the topology may take to show that a server has restarted.
 const restartNoticeTime = 10 * time.Second
@@ -62,8 +67,8 @@ func (s *session) scan(r *request, c *command, at int) {
 	if err != nil {
 		return // the server says what is wrong
 	}
-	if c.Name == "scan" && s.sharded() {
-		s.scanCluster(r, c, number)
+	if scansKeyspace(c) && s.sharded() {
+		s.scanCluster(r, c, at, number)
 		return
 	}
 	own := slots.ServerCursor(number)
@@ -114,10 +119,10 @@ func (v *view) scanOrder() ([]*upstream, slots.Masters) {
 // a slot changes its owner, because keys may have moved to a node that has already been scanned.
 //
 // Rule: P-73.
-func (s *session) scanCluster(r *request, c *command, number uint64) {
+func (s *session) scanCluster(r *request, c *command, at int, number uint64) {
 	v := s.view()
 	if len(v.masters) == 0 {
-		r.raw = withCursor(c, 1, 0)
+		r.raw = withCursor(c, at, 0)
 		r.finish = func(r *request) { editCursor(r, func(uint64) uint64 { return 1 }) } // an unknown cursor starts again
 		return
 	}
@@ -128,7 +133,7 @@ func (s *session) scanCluster(r *request, c *command, number uint64) {
 	}
 	cursor, restart := tags.Cursor(number), tags.Number(slots.Cursor{})
 	node := nodes[cursor.Place]
-	r.raw, r.target, r.slot = withCursor(c, 1, cursor.Own), node, node.FirstSlot
+	r.raw, r.target, r.slot = withCursor(c, at, cursor.Own), node, node.FirstSlot
 	r.finish = func(r *request) {
 		editCursor(r, func(next uint64) uint64 {
 			switch {

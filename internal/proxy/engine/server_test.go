@@ -312,6 +312,11 @@ func (c *serverConn) execute(received *call) string {
 		return "-ERR " + strings.ToUpper(name) + " without MULTI\r\n"
 	case "client":
 		return c.clientCommand(received)
+	case "himport":
+		if args[1] == "SET" {
+			return ""
+		}
+		c.modes = append(slices.Clone(c.modes), received.text)
 	default:
 		return map[string]string{"ROLE": array(bulk(c.server.role)), "PING": "+PONG\r\n", "COMMAND": noPerm, "ASKING": ok,
 			"CLUSTER MYID": bulk(c.server.addr), "INFO server": bulk("# Server\r\nrun_id:" + c.server.addr + "\r\n")}[shorten(received.text)]

@@ -41,6 +41,7 @@ var stateCommands = map[string]fallback{
 	"client|no-evict":      appliesLater,
 	"client|no-touch":      appliesLater,
 	"client|import-source": appliesLater,
+	"himport|prepare":      appliesLater,
 
 	"watch": failsExec,
 
@@ -56,6 +57,10 @@ var stateCommands = map[string]fallback{
 	"punsubscribe":    closesClient,
 	"sunsubscribe":    closesClient,
 	"client|tracking": closesClient,
+
+	// Only a server can count what it discards, and HIMPORT SET must fail afterwards.
+	"himport|discard":    closesClient,
+	"himport|discardall": closesClient,
 
 	// The debugger would have undone the writes of the next script.
 	"script|debug": closesClient,

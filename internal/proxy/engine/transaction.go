@@ -33,7 +33,7 @@ type transaction struct {
 	aborted bool
 	// refused says that the server has refused a command, so that it will refuse EXEC on conn too.
 	refused bool
-	selects bool // it contains SELECT
+	selects bool // it contains SELECT or changes a fieldset
 	// abortedByProxy says that a server would have executed it.
 	abortedByProxy bool
 	edits          map[int]func(*request) // finish functions for single results, by position
@@ -107,7 +107,7 @@ func (t *transaction) add(s *session, c *command) (problem string) {
 		t.edits[t.count] = edit
 		t.exec.dedicated, t.exec.taints = true, true
 	}
-	t.selects = t.selects || c.Name == "select" && edit != nil
+	t.selects = t.selects || (c.Name == "select" || changesFieldsets(c)) && edit != nil
 	t.text = append(t.text, c.raw...)
 	t.count++
 	return ""
@@ -132,9 +132,11 @@ func (s *session) resultEditor(c *command) (edit func(*request), supported bool)
 		return edit, true
 	case c.Name == "client|getname", c.Name == "client|id":
 		return s.clientEditor(c), true
+	case changesFieldsets(c):
+		return s.fieldsetEditor(c), true
 	case c.Name == "wait" || c.Name == "waitaof":
 		return nil, false
-	case cursorPosition(c) > 0 && (c.Name != "scan" || !s.sharded()):
+	case cursorPosition(c) > 0 && (!scansKeyspace(c) || !s.sharded()):
 		var r request
 		s.scan(&r, c, cursorPosition(c))
 		if r.raw != nil {
@@ -269,8 +271,8 @@ func (s *session) queueCommand(c *command) {
 }
 
 // mayHaveConditions reports whether c is an EXEC with enough words for a condition. Those exist since
-// Valkey 9.2, which the catalogue does not know until a server has reported it. An older server
-// refuses them and discards the transaction.
+// Valkey 9.2, and the catalogue may still have the arity of an older server, which refuses them and
+// discards the transaction.
 func (s *session) mayHaveConditions(c *command) bool {
 	return c.Name == "exec" && len(c.args) > 2 && s.transaction != nil && !s.transaction.aborted
 }

@@ -26,7 +26,8 @@ func (o Owner) Guards(command string) bool {
 		return false
 	}
 	switch command {
-	case "config|set", "config|rewrite", "acl|setuser", "acl|deluser", "acl|load", "acl|save", "module|load", "module|loadex", "module|unload":
+	case "config|set", "config|rewrite", "acl|setuser", "acl|deluser", "acl|setrole", "acl|delrole",
+		"acl|load", "acl|save", "module|load", "module|loadex", "module|unload":
 		return true
 	}
 	return false

@@ -18,7 +18,7 @@ const MaxSearched = 4000 * 4000
 
 // Commands returns the commands that can wait at a server, as CLIENT LIST spells them.
 func Commands() []string {
-	return []string{"blmove", "blmpop", "blpop", "brpop", "brpoplpush", "bzmpop", "bzpopmax", "bzpopmin", "wait", "waitaof", "xread", "xreadgroup"}
+	return []string{"blmove", "blmovem", "blmpop", "blpop", "brpop", "brpoplpush", "bzmove", "bzmpop", "bzpopmax", "bzpopmin", "wait", "waitaof", "xread", "xreadgroup"}
 }
 
 // Select returns the IDs of the clients to disconnect, given the CLIENT LIST of a master whose writes are paused.
