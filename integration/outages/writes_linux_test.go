@@ -179,11 +179,17 @@ func (s session) contents() map[string]string {
 		s.do("SELECT", strconv.Itoa(db))
 		for _, key := range testbed.Texts(s.do("KEYS", "*")) {
 			if value := s.value(key); value != "" {
-				all[fmt.Sprintf("key %s in database %d", key, db)] = fmt.Sprint(value, " expires ", s.expiry(key))
+				all[fmt.Sprintf("key %s in database %d", key, db)] = fmt.Sprint(value, s.blessings(key), " expires ", s.expiry(key))
 			}
 		}
 	}
 	return all
+}
+
+// blessings describes a key's protection from eviction, which its digest may omit.
+func (s session) blessings(key string) string {
+	flags, _ := s.doIfKnown("BLESS", "GET", key)
+	return strings.Join(testbed.Texts(flags), ",")
 }
 
 // value describes a key, including what its digest omits. It is empty for a hash whose fields have all expired.
@@ -197,6 +203,11 @@ func (s session) value(key string) string {
 		for pair := range slices.Chunk(testbed.Texts(s.do("HGETALL", key)), 2) {
 			expiry, _ := s.doIfKnown("HPEXPIRETIME", key, "FIELDS", "1", pair[0])
 			members = append(members, fmt.Sprintf("%q%s", pair, describe(expiry)))
+		}
+	case "set": // the same holds for expired members
+		for _, member := range testbed.Texts(s.do("SMEMBERS", key)) {
+			expiry, _ := s.doIfKnown("SPEXPIRETIME", key, "MEMBERS", "1", member)
+			members = append(members, fmt.Sprintf("%q%s", member, describe(expiry)))
 		}
 	case "vectorset":
 		members = append(members, digest)

@@ -6,19 +6,21 @@ var (
 	redis62  = replication.Version{Major: 6, Minor: 2}
 	redis70  = replication.Version{Major: 7}
 	redis88  = replication.Version{Major: 8, Minor: 8}
+	redis812 = replication.Version{Major: 8, Minor: 12}
 	valkey91 = replication.Version{Valkey: true, Major: 9, Minor: 1}
+	valkey92 = replication.Version{Valkey: true, Major: 9, Minor: 2}
 
 	everyCopy = []Copy{PromptReplica, LateReplica, Replay}
 )
 
 // Tested are the servers that `make moments` compares, each product in ascending order.
-var Tested = []replication.Version{redis62, redis70, redis88, valkey91}
+var Tested = []replication.Version{redis62, redis70, redis88, redis812, valkey91, valkey92}
 
 // Bugs are all known differences. Each needs lines in integration/outages/testdata/writes.txt that
 // show it and that avoid it, and its row in docs/reference/guarantees.md.
 var Bugs = []Bug{
 	{
-		ID: "vector-update", Versions: []replication.Version{redis88}, Copies: everyCopy,
+		ID: "vector-update", Versions: []replication.Version{redis88, redis812}, Copies: everyCopy,
 		Commands: []string{"VADD"}, LosesValues: true,
 		Trigger:    "`VADD` for an existing element",
 		Effect:     "the element has its old vector and attributes",
@@ -32,7 +34,7 @@ var Bugs = []Bug{
 		Workaround: "Set a distant expiry time with `HEXPIREAT`, or write the value again with `HSET`.",
 	},
 	{
-		ID: "field-read", Versions: []replication.Version{redis88}, Copies: []Copy{Replay},
+		ID: "field-read", Versions: []replication.Version{redis88, redis812}, Copies: []Copy{Replay},
 		Commands: []string{"HINCRBY", "HSETEX", "SORT"}, Needs: FieldTTLs, LosesValues: true,
 		Trigger:    "`HINCRBY`, `HSETEX … FXX` or `SORT … STORE` that reads a hash field with a TTL",
 		Effect:     "the counter has restarted, or the value is missing",
@@ -60,7 +62,7 @@ var Bugs = []Bug{
 		Workaround: "List the consumer's own entries with `XPENDING`, and read them with `XCLAIM`.",
 	},
 	{
-		ID: "empty-consumer", Versions: Tested, Copies: everyCopy,
+		ID: "empty-consumer", Versions: []replication.Version{redis62, redis70, redis88, valkey91, valkey92}, Copies: everyCopy,
 		Commands:   []string{"XREADGROUP", "XCLAIM", "XAUTOCLAIM"},
 		Trigger:    "`XREADGROUP`, `XCLAIM` or `XAUTOCLAIM` that returns nothing to a new consumer",
 		Effect:     "the consumer can be missing until its next read",
