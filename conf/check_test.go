@@ -219,12 +219,17 @@ func TestCheckForOriginals(t *testing.T) {
 		{"set-max-listpack-value 1", "redis-6.2 redis-7.0"},
 		{"availability-zone a", "redis-6.2 redis-7.0 redis-7.2"},
 		{"log-format logfmt", "redis-6.2 redis-7.0 redis-7.2 valkey-8"},
-		{"gopher-enabled no", "redis-7.0 redis-7.2 valkey-8 valkey-9"},
+		{"gopher-enabled no", "redis-7.0 redis-7.2 valkey-8 valkey-9 valkey-9.2"},
 		{m + "sentinel primary-reboot-down-after-period m 1", "redis-6.2 redis-7.0 redis-7.2 redis-8"},
 		{m + "sentinel master-reboot-down-after-period m 1", "redis-6.2"},
-		{"sentinel state-config-file /s", "redis-6.2 redis-7.0 redis-7.2 redis-8 valkey-8 valkey-9"},
-		{m + "sentinel known-replica m 127.0.0.2 0\nsentinel known-slave m 127.0.0.2 0", "redis-6.2 redis-7.0 redis-7.2 redis-8 valkey-8 valkey-9"},
+		{"sentinel state-config-file /s", "redis-6.2 redis-7.0 redis-7.2 redis-8 valkey-8 valkey-9 valkey-9.2"},
+		{m + "sentinel known-replica m 127.0.0.2 0\nsentinel known-slave m 127.0.0.2 0", "redis-6.2 redis-7.0 redis-7.2 redis-8 valkey-8 valkey-9 valkey-9.2"},
 		{"#gosentinel trace x", ""},
+		{"role r +ping", "redis-6.2 redis-7.0 redis-7.2 valkey-8 valkey-9"},
+		{"role r +ping\nuser u role=r", "redis-6.2 redis-7.0 redis-7.2 redis-8 valkey-8 valkey-9"},
+		{"user u +acl|setrole", "redis-7.0 redis-7.2 redis-8 valkey-8 valkey-9"},
+		{"rdbcompression lz4", "redis-6.2 redis-7.0 redis-7.2 redis-8 valkey-8 valkey-9"},
+		{"preload-file rdb:a.rdb", "redis-6.2 redis-7.0 redis-7.2 valkey-8 valkey-9 valkey-9.2"},
 	} {
 		var refused []string
 		for _, name := range OriginalNames() {

@@ -123,7 +123,7 @@ var table = slices.SortedFunc(slices.Values(slices.Concat(tableAToH, tableIToZ, 
 	func(a, b directive) int { return strings.Compare(a.name, b.name) })
 
 // specialDirectives are the directives that are not in table.
-var specialDirectives = []string{"include", "rename-command", "user", "loadmodule", "sentinel"}
+var specialDirectives = []string{"include", "rename-command", "user", "role", "loadmodule", "sentinel"}
 
 // index finds a directive in table by its name or alias in lower case.
 var index = func() map[string]int {

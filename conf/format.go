@@ -67,14 +67,17 @@ func (d *directive) lines(v, def value) []line {
 func (d *directive) scalar(v value) string {
 	switch d.kind {
 	case kindBool:
+		if v.num > 1 {
+			return d.word(v.num) // a later server has added this value
+		}
 		return yesNo(v.num != 0)
 	case kindEnum:
 		return d.word(v.num)
 	case kindFlags:
 		return d.flagWords(v.num)
 	case kindMem:
-		if d.lo < 0 && v.num < 0 {
-			break
+		if d.lo < 0 {
+			break // it can be -1, and Valkey 9.1 takes no unit for the commandlog's sizes
 		}
 		return formatMemory(uint64(v.num))
 	case kindMemPercent:

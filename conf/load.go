@@ -33,7 +33,7 @@ type Config struct {
 	State    State
 	// Values are all general directives, for Rewrite.
 	Values Values
-	// Users are the `user` lines, checked, to be applied by the caller.
+	// Users are the `user` and `role` lines, checked, to be applied by the caller.
 	Users *acl.Declarations
 	// Proxies are the lines `#gosentinel proxy`, in order. The caller checks them.
 	Proxies []ProxyLine
@@ -73,7 +73,7 @@ func Load(host Host, checks Checks, in Input) (*Config, error) {
 func newLoader(host Host, checks Checks, in Input) *loader {
 	l := &loader{host: host, checks: checks, cfg: Default(), vals: slices.Clone(sentinelDefaults),
 		masters: map[string]*masterReader{}, families: map[string]int{}, clusters: map[string]*clusterReader{}, shards: map[string]*masterReader{}}
-	l.userFiles = map[string]string{}
+	l.userFiles = map[settingKey]string{}
 	l.origins = &origins{file: layer{}, args: layer{}, shadowed: layer{}, sources: map[string]Source{}}
 	l.mentions = map[settingKey]mention{}
 	l.cfg.File, l.cfg.Values.origins = in.File, l.origins
@@ -96,9 +96,9 @@ type loader struct {
 	unknowns    int // lines with an unknown directive
 	optionsFrom int // the line of the main text at which command-line options begin
 	warnedCR    bool
-	decoded     []string          // the files that had a byte order mark
-	ownLines    []place           // the #gosentinel lines, for warnUnmatched
-	userFiles   map[string]string // the file that declares each user
+	decoded     []string              // the files that had a byte order mark
+	ownLines    []place               // the #gosentinel lines, for warnUnmatched
+	userFiles   map[settingKey]string // the file that declares each user and role
 
 	origins  *origins
 	mentions map[settingKey]mention // by keys without an entry
@@ -336,7 +336,7 @@ func (l *loader) other(name string, words []string) (string, error) {
 		return l.include(args[0])
 	case name == "rename-command" && len(args) == 2:
 		return l.rename(args[0], args[1]), nil
-	case name == "user" && len(args) >= 1:
+	case (name == "user" || name == "role") && len(args) >= 1:
 		return l.user(words), nil
 	case name == "loadmodule" && len(args) >= 1:
 		return "", nil
@@ -406,7 +406,7 @@ func (l *loader) hasCommand(name string) bool {
 	return l.checks.Command == nil || l.checks.Command(name)
 }
 
-// user checks a `user` line and keeps it.
+// user checks a `user` or `role` line and keeps it.
 //
 // Rule: C-80.
 func (l *loader) user(words []string) string {
@@ -416,20 +416,20 @@ func (l *loader) user(words []string) string {
 		}
 	}
 	l.cfg.Users.AllChannels = reader(l.vals).word("acl-pubsub-default") == "allchannels"
-	name := words[1]
+	key := aclKey(words[0], words[1])
 	// A rewrite copies the users of included files into the main file, so a file
 	// that Redis 6.2 or gosentinel has written can declare a user a second time.
-	if file, again := l.userFiles[name]; again && file != l.here.file {
-		l.cfg.Users.Remove(name)
-		l.warn(codeUserTwice, "WARNING: user '"+name+"' is declared in '"+cmp.Or(file, l.cfg.File)+"' and in '"+
+	if file, again := l.userFiles[key]; again && file != l.here.file {
+		l.cfg.Users.Remove(key.keyword(), key.owner)
+		l.warn(codeUserTwice, "WARNING: "+key.keyword()+" '"+key.owner+"' is declared in '"+cmp.Or(file, l.cfg.File)+"' and in '"+
 			cmp.Or(l.here.file, l.cfg.File)+"'; only the second declaration applies")
 	}
 	if err := l.cfg.Users.Add(words); err != nil {
 		return err.Error()
 	}
-	l.userFiles[name] = l.here.file
-	l.mention(userKey(name))
-	if name == acl.DefaultUser {
+	l.userFiles[key] = l.here.file
+	l.mention(key)
+	if key == userKey(acl.DefaultUser) {
 		l.defaultLine = words
 		if l.here.file != "" || l.onCommandLine(l.here) {
 			l.outsideDefaultLine = words

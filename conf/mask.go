@@ -22,7 +22,7 @@ var secretTerms = strings.Fields("pas pwd secr auth token")
 
 // aclKeywords are the ACL rules that do not begin with punctuation.
 var aclKeywords = strings.Fields(`on off nopass resetpass reset allkeys resetkeys allchannels resetchannels allcommands nocommands
-	alldbs resetdbs clearselectors sanitize-payload skip-sanitize-payload`)
+	alldbs resetdbs resetroles clearselectors sanitize-payload skip-sanitize-payload`)
 
 // Redact returns a configuration line with *** in place of each word that may be a secret. The
 // line need not be valid: it can have a mistyped name, unbalanced quotes or several settings.
@@ -219,7 +219,7 @@ func firstACLRule(words []string) int {
 		return at
 	}
 	name := unquoted(words[at])
-	if name == "user" || !isKnownDirective(name) && nearSecurityDirective(name) == "user" {
+	if name == "user" || name == "role" || !isKnownDirective(name) && nearSecurityDirective(name) == "user" {
 		return at + 2
 	}
 	return len(words)
@@ -230,7 +230,7 @@ func firstACLRule(words []string) int {
 func mayBeACLPassword(word string, afterPassword bool) bool {
 	rule := strings.Trim(word, `"'()`)
 	switch {
-	case rule == "", slices.Contains(aclKeywords, rule), strings.HasPrefix(rule, "db="), strings.IndexAny(rule, "+-~%&") == 0:
+	case rule == "", slices.Contains(aclKeywords, rule), strings.HasPrefix(rule, "db="), strings.HasPrefix(rule, "role="), strings.IndexAny(rule, "+-~%&") == 0:
 		return false
 	case strings.IndexAny(rule, "><#!") == 0:
 		return true

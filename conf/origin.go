@@ -24,6 +24,7 @@ const (
 	keyID      = "myid"
 	keyQuorum  = "quorum"
 	keyRules   = "rules" // of a user
+	keyRole    = "role"  // the rules of a role; its kind is ofUser
 )
 
 // settingKey identifies one value. Each entry of a list option has its own key, so
@@ -33,6 +34,24 @@ type settingKey struct{ kind, name, owner, entry string }
 func globalKey(name string) settingKey { return settingKey{kind: ofGlobal, name: name} }
 
 func userKey(name string) settingKey { return settingKey{kind: ofUser, name: keyRules, owner: name} }
+
+func roleKey(name string) settingKey { return settingKey{kind: ofUser, name: keyRole, owner: name} }
+
+// aclKey returns the key of a line that begins with `user` or `role`.
+func aclKey(keyword, name string) settingKey {
+	if lower(keyword) == keyRole {
+		return roleKey(name)
+	}
+	return userKey(name)
+}
+
+// keyword returns the first word of the line of a user or a role.
+func (k settingKey) keyword() string {
+	if k.name == keyRole {
+		return keyRole
+	}
+	return ofUser
+}
 
 // with returns the key of another setting of the same master or cluster.
 func (k settingKey) with(name string) settingKey {
@@ -62,7 +81,7 @@ func (k settingKey) String() string {
 	case ofGlobal:
 		return k.name
 	case ofUser:
-		return "ACL user '" + k.owner + "'"
+		return "ACL " + k.keyword() + " '" + k.owner + "'"
 	}
 	return strings.TrimSpace(k.name+" "+k.entry) + " of " + k.kind + " '" + k.owner + "'"
 }
@@ -203,12 +222,13 @@ func effective(s *State, users []string) layer {
 	return all
 }
 
-// userLayer indexes `user` lines.
+// userLayer indexes `user` and `role` lines.
 func userLayer(lines []string) layer {
 	users := layer{}
 	for _, line := range lines {
-		if name, rules, ok := resp.CutWord(strings.TrimPrefix(line, "user ")); ok && !strings.Contains(line, "\n") {
-			users[userKey(name)] = strings.TrimSpace(rules)
+		keyword, rest, _ := strings.Cut(line, " ")
+		if name, rules, ok := resp.CutWord(rest); ok && !strings.Contains(line, "\n") {
+			users[aclKey(keyword, name)] = strings.TrimSpace(rules)
 		}
 	}
 	return users

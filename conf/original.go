@@ -18,20 +18,22 @@ const (
 	Valkey8
 	Valkey9
 	Redis8
+	Valkey92
 )
 
 const (
 	// Redis 8 is not in oldRedis: it starts with any unknown directive that has a value.
 	oldRedis  = Redis62 | Redis70 | Redis72
 	anyRedis  = oldRedis | Redis8
-	anyValkey = Valkey8 | Valkey9
+	oldValkey = Valkey8 | Valkey9
+	anyValkey = oldValkey | Valkey92
 )
 
 var originals = []struct {
 	name, title string
 	is          Original
 }{{"redis-6.2", "Redis 6.2", Redis62}, {"redis-7.0", "Redis 7.0", Redis70}, {"redis-7.2", "Redis 7.2", Redis72},
-	{"redis-8", "Redis 8", Redis8}, {"valkey-8", "Valkey 8.0", Valkey8}, {"valkey-9", "Valkey 9", Valkey9}}
+	{"redis-8", "Redis 8", Redis8}, {"valkey-8", "Valkey 8.0", Valkey8}, {"valkey-9", "Valkey 9.1", Valkey9}, {"valkey-9.2", "Valkey 9.2", Valkey92}}
 
 // OriginalNames are the names that FindOriginal takes.
 func OriginalNames() (names []string) {
@@ -105,7 +107,13 @@ var unknownNames = []struct {
 		cluster-compatibility-sample-ratio cluster-slot-migration-handoff-max-lag-bytes cluster-slot-migration-write-pause-timeout
 		key-memory-histograms lookahead replica-full-sync-buffer-limit slowlog-entry-max-argc slowlog-entry-max-string-len
 		stream-idmp-duration stream-idmp-maxsize vset-force-single-threaded-execution`},
-	{oldRedis | Valkey8, "tls-groups tls-alt-cert-file tls-alt-key-file tls-alt-key-file-pass"},
+	{oldRedis | anyValkey, `backup-sealed-ttl backupdirname bitmap-default-roaring cluster-bus-port-protected-mode
+		hash-max-template-entries hash-min-template-entries hash-rdb-load-max-template-entries hash-rdb-load-min-template-entries
+		hash-rdb-load-template-disassembly-threshold io-threads-client-types off-cpu-tracking preload-file stream-stats`},
+	{oldRedis | oldValkey, `role cluster-replica-priority forkless-infrastructure-enabled forkless-policy hotkeys-sampling-percentage
+		hotkeys-top-k hotkeys-window-seconds maxclients-reserved maxmemory-scripts priority-preemptive-poll-interval-us
+		priority-subnets repl-compression repl-throttling-enabled`},
+	{oldRedis | oldValkey, "tls-groups tls-alt-cert-file tls-alt-key-file tls-alt-key-file-pass"},
 	{Redis70 | Redis72 | anyValkey, "gopher-enabled"},
 	{anyRedis | anyValkey, "sentinel-state-config-file"},
 }
@@ -124,6 +132,11 @@ var unknownWords = map[string]Original{
 	"shutdown-on-sigint failover":          anyRedis | Valkey8,
 	"shutdown-on-sigterm safe":             anyRedis | Valkey8,
 	"shutdown-on-sigterm failover":         anyRedis | Valkey8,
+	"rdbcompression lzf":                   anyRedis | oldValkey,
+	"rdbcompression lz4":                   anyRedis | oldValkey,
+	"rdbcompression zstd":                  anyRedis | oldValkey,
+	"cluster-replica-no-failover if-empty": anyRedis | oldValkey,
+	"cluster-slave-no-failover if-empty":   anyRedis | oldValkey,
 	"tls-auth-clients-user uri":            Redis8,
 }
 
@@ -146,7 +159,7 @@ func (r *Report) For(o Original) {
 			v.unloadable(p, word(wordSub), back[lower(words[1])], "%s does not support 'sentinel %s'", o, words[1])
 		case name != "sentinel" && unknownTo[name]&o != 0, o != Redis8 && isKeptUnknown(name, len(words)-1):
 			v.unloadable(p, word(0), "remove this line", "%s does not support '%s'", o, words[0])
-		case name == "user":
+		case name == "user", name == "role":
 			v.userRules(p, words, o)
 		default:
 			for i := 1; i < len(words); i++ {
@@ -157,7 +170,9 @@ func (r *Report) For(o Original) {
 		}
 	}
 	for _, p := range r.aclLines {
-		if !strings.HasPrefix(p.text(), "#") {
+		if strings.HasPrefix(p.text(), "role ") && o != Valkey92 {
+			v.unloadable(p, word(0), "move the role's rules into its users", "%s does not support roles", o)
+		} else if !strings.HasPrefix(p.text(), "#") {
 			v.userRules(p, strings.Fields(p.text()), o)
 		} else if o != Redis8 {
 			v.unloadable(p, aim{}, "remove this line", "%s does not support comments in an ACL file", o)
@@ -192,6 +207,8 @@ func ruleUnknownTo(rule string) (by Original) {
 	switch {
 	case rule == "alldbs" || rule == "resetdbs" || strings.HasPrefix(rule, "db="):
 		return by | anyRedis | Valkey8
+	case rule == "resetroles" || acl.RolesOf(rule) != nil || rule == "+@pathhash" || rule == "-@pathhash":
+		return by | anyRedis | oldValkey
 	case rule == "clearselectors" || strings.HasPrefix(rule, "%"):
 		return by | Redis62
 	case rule == "+@array" || rule == "-@array":
@@ -205,6 +222,8 @@ func ruleUnknownTo(rule string) (by Original) {
 	switch parent, sub, _ := strings.Cut(rule[1:], "|"); {
 	case parent == "client" && sub == "setinfo":
 		by |= Redis70
+	case parent == "acl" && slices.Contains(strings.Fields("delrole digest getrole roles setrole"), sub):
+		by |= (anyRedis | oldValkey) &^ Redis62
 	case parent == "sentinel" && slices.Contains(valkeySubcommands, sub):
 		by |= anyRedis &^ Redis62
 	case parent == "sentinel" && !slices.Contains(sentinelSubcommands, sub), acl.IsUnknownSubcommand(rule[1:]):

@@ -64,6 +64,9 @@ func (d *directive) set(cur value, args []string) (value, string) {
 func (d *directive) parse(cur value, args []string) (value, string) {
 	switch d.kind {
 	case kindBool:
+		if bits, isLater := d.enumBits(lower(args[0])); isLater {
+			return value{num: bits}, ""
+		}
 		on, message := parseBool(args[0])
 		return value{num: on}, message
 	case kindEnum, kindFlags:

@@ -14,8 +14,8 @@ import (
 type Reload struct {
 	// Config has the new file's users and password files. Its Values and State.Main are for Rewrite.
 	Config *Config
-	// Users are the ACL users whose rules were added, changed or removed.
-	Users []string
+	// Users and Roles are the ACL users and roles whose rules were added, changed or removed.
+	Users, Roles []string
 
 	edited layer // the new values of the other settings
 }
@@ -45,6 +45,8 @@ func NewReload(running, next *Config) (*Reload, error) {
 		case k.name == keyAddress:
 			now.file[k] = before // the next start must still see this edit
 		case isOverridden:
+		case k == roleKey(k.owner):
+			r.Roles = append(r.Roles, k.owner)
 		case k.kind == ofUser:
 			r.Users = append(r.Users, k.owner)
 		default:

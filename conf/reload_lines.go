@@ -87,7 +87,7 @@ func fixedSettings(lines []string) map[string]bool {
 func isLive(name string, args []string, fixed map[string]bool) bool {
 	prefix, sub, _ := strings.Cut(name, " ")
 	switch {
-	case name == "user", name == "loglevel":
+	case name == "user", name == "role", name == "loglevel":
 		return true
 	case prefix == "sentinel" && findGlobal(sub) != nil:
 		return sub != denyScripts && !fixed[sub]

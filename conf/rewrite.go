@@ -144,7 +144,7 @@ func (r *rewriter) key(first, second string, count int) slotKey {
 		return slotKey{name: table[i].name}
 	}
 	switch name {
-	case "include", "rename-command", "user", "loadmodule":
+	case "include", "rename-command", "user", "role", "loadmodule":
 		return slotKey{name: name}
 	case "sentinel":
 		if count < 2 {
@@ -251,13 +251,13 @@ func (r *rewriter) general(v Values, logLevel string) {
 	r.done(slotKey{name: "loadmodule"})
 }
 
-// users places the `user` lines by bytes of the names.
+// users places the `role` and `user` lines by bytes of the names.
 //
 // Rule: C-95, C-83.
 func (r *rewriter) users(v Values, users []string) {
-	key := slotKey{name: "user"}
 	// Before the test: with an aclfile the lines that are there are blanked (C-95).
-	r.done(key)
+	r.done(slotKey{name: "user"})
+	r.done(slotKey{name: "role"})
 	if v.all()[index["aclfile"]].text != "" {
 		return
 	}
@@ -270,7 +270,8 @@ func (r *rewriter) users(v Values, users []string) {
 			continue // the line would override a later edit of requirepass (C-82)
 		}
 		if !strings.Contains(text, "\n") { // no user has one; never inject a line
-			r.place(key, text, true)
+			keyword, _, _ := strings.Cut(text, " ")
+			r.place(slotKey{name: keyword}, text, true)
 		}
 	}
 }

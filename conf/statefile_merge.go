@@ -45,7 +45,7 @@ func (l *loader) settleUsers() {
 	l.cfg.apply(l.vals)
 	for k, rules := range userLayer(l.cfg.userLines()) { // order does not matter
 		l.origins.file[k] = rules
-		if l.mentions[k].args.n > 0 || k.owner == acl.DefaultUser && l.origins.sources["requirepass"] == SourceCommandLine {
+		if l.mentions[k].args.n > 0 || k == userKey(acl.DefaultUser) && l.origins.sources["requirepass"] == SourceCommandLine {
 			l.origins.args[k] = rules
 		}
 	}
@@ -81,7 +81,28 @@ func (l *loader) merge(s *savedState) error {
 		l.begin(place{})
 	}
 	l.keepResolving()
-	return nil
+	return l.reject(place{}, l.keepRoles())
+}
+
+// keepRoles declares each role that a user has after the merge, so that an edit of a valid config
+// file cannot prevent the start. The message is that of a rejected line.
+//
+// Rule: K-6.4a.
+func (l *loader) keepRoles() (message string) {
+	if _, isValid := l.origins.file[userKey(acl.DefaultUser)]; !isValid {
+		return "" // the caller of Load reports the config file's own error
+	}
+	for _, name := range l.cfg.Users.MissingRoles() {
+		rules, source := l.origins.configured(roleKey(name))
+		if source == SourceDefault {
+			rules = "resetchannels -@all"
+			l.discard("The config file no longer has the ACL role '" + name + "', which a user was given at run time; the role now grants nothing")
+		} else {
+			l.discard("Restoring the ACL role '" + name + "', which was deleted at run time, because the config file gives it to a user")
+		}
+		message = cmp.Or(message, l.setValue(roleKey(name), rules))
+	}
+	return message
 }
 
 // mergeID keeps the saved ID unless the operator has changed `sentinel myid`.
@@ -203,11 +224,11 @@ func (l *loader) setValue(k settingKey, value string) (message string) {
 	words, _ := splitWords(spelled(k, value)) // the words were quoted by this package
 	switch {
 	case k.kind == ofUser:
-		l.cfg.Users.Remove(k.owner)
+		l.cfg.Users.Remove(k.keyword(), k.owner)
 		if value == "" {
 			return ""
 		}
-		if err := l.cfg.Users.Add(append([]string{"user", k.owner}, words...)); err != nil {
+		if err := l.cfg.Users.Add(append([]string{k.keyword(), k.owner}, words...)); err != nil {
 			return err.Error()
 		}
 		return ""

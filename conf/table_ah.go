@@ -51,7 +51,7 @@ var tableAToH = []directive{
 	integer("cluster-node-timeout", 0, maxInt64, "15000"),
 	integer("cluster-port", 0, 65535, "0"),
 	enum("cluster-preferred-endpoint-type", "ip", "ip", "hostname", "unknown-endpoint"),
-	boolean("cluster-replica-no-failover", "no", "cluster-slave-no-failover"),
+	boolean("cluster-replica-no-failover", "no", "cluster-slave-no-failover").since(enumWord{"if-empty", 2}),
 	integer("cluster-replica-validity-factor", 0, maxInt32, "10", "cluster-slave-validity-factor"),
 	boolean("cluster-require-full-coverage", "yes"),
 	boolean("crash-log-enabled", "yes"),

@@ -48,7 +48,7 @@ var tableIToZ = []directive{
 	integer("rdb-key-save-delay", minInt32, maxInt32, "0"),
 	boolean("rdb-save-incremental-fsync", "yes"),
 	boolean("rdbchecksum", "yes"),
-	boolean("rdbcompression", "yes"),
+	boolean("rdbcompression", "yes").since(enumWord{"lzf", 2}, enumWord{"lz4", 3}, enumWord{"zstd", 4}),
 	memory("repl-backlog-size", 1, maxInt64, "1mb"),
 	integer("repl-backlog-ttl", 0, maxInt64, "3600"),
 	boolean("repl-disable-tcp-nodelay", "no"),

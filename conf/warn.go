@@ -17,7 +17,7 @@ func (l *loader) warnIgnored(d *directive, v value) {
 		if v.list == nil {
 			return
 		}
-	case "appendonly", "cluster-enabled", "mptcp", "rdma-port":
+	case "appendonly", "cluster-enabled", "mptcp", "rdma-port", "maxclients-reserved":
 		if v.num == 0 {
 			return
 		}

@@ -15,7 +15,7 @@ import (
 
 // A server that permits one of these rejects its negative timeout.
 var blockingPops = strings.Split("blpop k -1;brpop k -1;brpoplpush k k -1;blmove k k left left -1;blmpop -1 1 k left;"+
-	"bzpopmin k -1;bzpopmax k -1;bzmpop -1 1 k min;xreadgroup group g c block -1 streams k >", ";")
+	"bzpopmin k -1;bzpopmax k -1;bzmpop -1 1 k min;blmovem k k left left -1;bzmove k k min -1;xreadgroup group g c block -1 streams k >", ";")
 
 // deniedForBlockingPops logs in as the user u, and returns the rules that the server shows it to lack.
 func deniedForBlockingPops(t *testing.T, server *testbed.Redis) (missing []string) {
@@ -52,12 +52,13 @@ func TestBlockingPopPermissions(t *testing.T) {
 			_, err := server.Do(append([]string{"ACL", "SETUSER", "u"}, rules...)...)
 			return err
 		}
+		version := acl.ServerVersion{Valkey: programs.Release.Is("valkey"), Major: programs.Release.Major, Minor: programs.Release.Minor}
 		// The advice for a user without blocking pops ends the warning, and keeps the other commands of that category.
 		withoutPops := strings.Fields("reset on >p ~k +@all -@dangerous -@blocking +xread +wait")
 		require.NoError(t, setUser(withoutPops...))
 		require.Empty(t, deniedForBlockingPops(t, server))
-		require.Empty(t, acl.MissingForBlockingPops(withoutPops, programs.Release.Before(7, 0)))
-		random, isRedis6, named := rand.New(rand.NewPCG(1, 1)), programs.Release.Before(7, 0), 0
+		require.Empty(t, acl.MissingForBlockingPops(withoutPops, version))
+		random, named := rand.New(rand.NewPCG(1, 1)), 0
 		for range 300 {
 			rules := []string{"reset", "on", ">p", "~k"}
 			for range 1 + random.IntN(5) {
@@ -67,15 +68,15 @@ func TestBlockingPopPermissions(t *testing.T) {
 				rules = append(rules, "(~k", "+"+names[random.IntN(len(names))]+")")
 			}
 			if err := setUser(rules...); err != nil {
-				require.True(t, isRedis6, "%q: %v", rules, err) // it lacks selectors and some of these names
+				require.True(t, version.Major == 6, "%q: %v", rules, err) // it lacks selectors and some of these names
 				continue
 			}
 			want := deniedForBlockingPops(t, server)
-			require.Equal(t, want, acl.MissingForBlockingPops(rules, isRedis6), "%q", rules)
+			require.Equal(t, want, acl.MissingForBlockingPops(rules, version), "%q", rules)
 			list, err := server.Do("ACL", "LIST")
 			require.NoError(t, err)
 			listed := strings.Fields(list.Elems[1].Str)[2:]
-			require.Equal(t, want, acl.MissingForBlockingPops(listed, isRedis6), "%q", listed)
+			require.Equal(t, want, acl.MissingForBlockingPops(listed, version), "%q", listed)
 			require.NoError(t, setUser(want...))
 			require.Empty(t, deniedForBlockingPops(t, server), "%q", rules)
 			named += min(1, len(want))

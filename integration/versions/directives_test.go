@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/conf"
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
 )
@@ -150,7 +151,7 @@ func TestCheckConfigPredictsRollback(t *testing.T) {
 	fixture.EachServer(t, func(t *testing.T, server testbed.Programs) {
 		bed := fixture.BedOf(t, server)
 		target := server.Release.String()
-		if server.Release.Major >= 8 {
+		if _, hasOwnName := conf.FindOriginal(target); !hasOwnName && server.Release.Major >= 8 {
 			target, _, _ = strings.Cut(target, ".")
 		}
 		for i, line := range []string{
@@ -158,6 +159,7 @@ func TestCheckConfigPredictsRollback(t *testing.T) {
 			"maxmemory-policy allkeys-lrm", "shutdown-on-sigint now safe", "cluster-slot-stats-enabled cpu",
 			"user a db=1", "user a -@array", "user a (+ping)", "user a %R~k", "user a +sentinel|primaries", "user a +client|setinfo",
 			"user a +sentinel|explain", "user a +client|nosuch", "user a -sentinel|set", "user a +sentinel|set",
+			"role r +ping", "user a resetroles", "user a -@pathhash", "user a +acl|setrole", "rdbcompression lz4", "stream-stats yes",
 		} {
 			s, err := bed.PrepareSentinel("s"+strconv.Itoa(i), testbed.SentinelOptions{Kind: testbed.Original, Lines: []string{line}})
 			require.NoError(t, err)

@@ -85,7 +85,7 @@ func (r *reloader) read() (*conf.Reload, *acl.Users, error) {
 }
 
 // Reload implements listener.Reloader.
-func (r *reloader) Reload(adoptUsers func(from *acl.Users, names []string)) error {
+func (r *reloader) Reload(adoptUsers func(from *acl.Users, names, roles []string)) error {
 	r.secretsMu.Lock()
 	defer r.secretsMu.Unlock()
 	edit, users, err := r.read()
@@ -98,7 +98,7 @@ func (r *reloader) Reload(adoptUsers func(from *acl.Users, names []string)) erro
 	if err != nil {
 		return r.restore(undo, err)
 	}
-	adoptUsers(users, edit.Users)
+	adoptUsers(users, edit.Users, edit.Roles)
 	r.watchUserFiles(edit.Config.State.SecretFiles)
 	// From now on, the state file records the new values as configured ones.
 	r.node.persister.reloaded.Store(edit.Config)

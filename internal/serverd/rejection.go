@@ -41,7 +41,7 @@ func (s *supervisor) defaultSettings(ctx context.Context) (settings reply.Fields
 //
 // Rule: M-70.
 func (s *supervisor) publicRejection(err error, settings reply.Fields) string {
-	known := slices.AppendSeq([]string{"user", "include", "loadmodule", "rename-command"}, maps.Keys(settings))
+	known := slices.AppendSeq([]string{"user", "role", "include", "loadmodule", "rename-command"}, maps.Keys(settings))
 	if exit, ok := errors.AsType[*trial.ExitError](err); ok {
 		masked := *exit
 		switch {

@@ -125,3 +125,20 @@ func TestChangedPasswordsAreSentOnceReloadsAreAllowed(t *testing.T) {
 	require.Equal(t, "is overdue", h.sentinels[0].condition("backup-overdue"))
 	require.NotContains(t, h.reloadFailure()+h.log.String(), "hunter2")
 }
+
+// Rule: M-50.
+func TestEditedRoleNeedsARestart(t *testing.T) {
+	const before = "role old +get\nuser a on >p role=old\nuser b on >p"
+	for edit, want := range map[string]string{
+		"role old +get\nrole new +set\nuser a on >p role=new\nuser b on >p +get": "role,user a",
+		"role old +get\nuser a on >p\nuser b on >p role=old":                     "",
+	} {
+		running, err := readText(t, before)
+		require.NoError(t, err)
+		edited, err := readText(t, edit)
+		require.NoError(t, err)
+		change := edited.compare(running, func(...string) (any, error) { return nil, nil })
+		require.Equal(t, want, strings.Join(change.Restart, ","))
+		require.Contains(t, change.Live, "user b")
+	}
+}

@@ -16,6 +16,7 @@ import (
 	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/sys/readlimit"
+	"gosentinel/internal/wire/acl"
 	"gosentinel/internal/wire/syntax"
 )
 
@@ -189,10 +190,18 @@ func (s *Settings) compare(running *Settings, ask trialClient) (change Change) {
 	return change
 }
 
+func (s *Settings) hasRoles(userDirective string) bool {
+	return slices.ContainsFunc(slices.Concat(s.lines[userDirective]...), func(rule string) bool { return acl.RolesOf(rule) != nil })
+}
+
 // addCommand adds what gives a running server the directive's new value, and reports whether anything can.
 func (s *Settings) addCommand(change *Change, name string, ask trialClient) bool {
 	user, isUser := strings.CutPrefix(name, "user ")
 	switch {
+	case name == acl.RoleKeyword:
+		return false // Valkey cannot reset a role, and older servers reject a control user that may run ACL SETROLE
+	case isUser && slices.Contains(change.Restart, acl.RoleKeyword) && s.hasRoles(name):
+		return false // its roles may not exist yet, or grant more than they will; "role" is compared before "user"
 	case isUser && s.lines[name] != nil:
 		change.users = append(change.users, slices.Concat([]string{"ACL", "SETUSER", user, "reset"}, s.lines[name][0]))
 		return true

@@ -33,6 +33,11 @@ func aclHandlers() map[string]handler {
 		"acl|genpass": aclGenPass,
 		"acl|setuser": aclSetUser,
 		"acl|deluser": aclDelUser,
+		"acl|setrole": aclSetRole,
+		"acl|delrole": aclDelRole,
+		"acl|getrole": aclGetRole,
+		"acl|roles":   aclRoles,
+		"acl|digest":  aclDigest,
 		"acl|dryrun":  aclDryRun,
 		"acl|log":     aclLogCommand,
 		"acl|save":    aclSave,
@@ -46,6 +51,14 @@ func strs(list []string) resp.Value {
 		elems[i] = resp.Str(s)
 	}
 	return resp.Value{Kind: resp.Array, Elems: elems}
+}
+
+func argTexts(args [][]byte) []string {
+	list := make([]string, len(args))
+	for i, arg := range args {
+		list[i] = string(arg)
+	}
+	return list
 }
 
 func aclUsers(c *client, _ *command.Command, _ [][]byte) {
@@ -83,13 +96,21 @@ func aclGetUser(c *client, _ *command.Command, args [][]byte) {
 	}
 	flags := strs(info.Flags)
 	flags.Kind = resp.Set
+	fields := []resp.Value{resp.Str("flags"), flags, resp.Str("passwords"), strs(info.Passwords)}
+	fields = append(fields, permissionFields(info)...)
+	if len(info.Roles) > 0 { // other users look as they do in Redis
+		fields = append(fields, resp.Str("roles"), strs(info.Roles))
+	}
+	c.say(resp.Pairs(fields...))
+}
+
+// permissionFields are the fields that users and roles share.
+func permissionFields(info acl.Info) []resp.Value {
 	selectors := resp.List()
 	for _, sel := range info.Selectors {
 		selectors.Elems = append(selectors.Elems, resp.Pairs(selectorFields(sel)...))
 	}
-	fields := []resp.Value{resp.Str("flags"), flags, resp.Str("passwords"), strs(info.Passwords)}
-	fields = append(fields, selectorFields(info.Selector)...)
-	c.say(resp.Pairs(append(fields, resp.Str("selectors"), selectors)...))
+	return append(selectorFields(info.Selector), resp.Str("selectors"), selectors)
 }
 
 // selectorFields has Valkey's `databases` field only for a selector that restricts
@@ -149,12 +170,8 @@ func aclGenPass(c *client, _ *command.Command, args [][]byte) {
 }
 
 func aclSetUser(c *client, _ *command.Command, args [][]byte) {
-	rules := make([]string, 0, len(args)-3)
-	for _, a := range args[3:] {
-		rules = append(rules, string(a))
-	}
 	c.s.usersMu.Lock()
-	change, err := c.s.o.Users.SetUser(string(args[2]), rules)
+	change, err := c.s.o.Users.SetUser(string(args[2]), argTexts(args[3:]))
 	var barred []*client
 	if err == nil {
 		c.s.usersChanged()
@@ -210,12 +227,8 @@ func (s *Server) listeningBeyond(user *acl.User) []*client {
 }
 
 func aclDelUser(c *client, _ *command.Command, args [][]byte) {
-	names := make([]string, 0, len(args)-2)
-	for _, a := range args[2:] {
-		names = append(names, string(a))
-	}
 	c.s.usersMu.Lock()
-	gone, err := c.s.o.Users.DelUser(names)
+	gone, err := c.s.o.Users.DelUser(argTexts(args[2:]))
 	var orphans []*client
 	if err == nil && len(gone) > 0 {
 		c.s.usersChanged()
@@ -346,6 +359,7 @@ func aclLoad(c *client, _ *command.Command, _ [][]byte) {
 		warning = c.s.o.Users.FileWarning(path)
 		c.s.usersChanged()
 		orphans = c.s.orphans() // all but those of `default`
+		orphans = append(orphans, c.s.listeningBeyond(c.s.o.Users.User(acl.DefaultUser))...)
 	}
 	c.s.usersMu.Unlock()
 	if err != nil {

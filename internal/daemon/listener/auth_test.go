@@ -254,7 +254,7 @@ func TestACLCommands(t *testing.T) {
 		require.Contains(t, u.reply(line).Str, "ERR This Redis instance is not configured to use an ACL file.")
 	}
 	help := u.reply("ACL HELP")
-	require.Len(t, help.Elems, 29)
+	require.Len(t, help.Elems, 39)
 	require.Len(t, u.reply("sentinel help").Elems, 78)
 	require.Len(t, u.reply("CLIENT HELP").Elems, 54)
 	require.Len(t, u.reply("COMMAND HELP").Elems, 21)

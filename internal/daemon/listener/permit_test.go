@@ -53,8 +53,8 @@ type reloadUsers struct {
 
 func (*reloadUsers) Check() error { return nil }
 
-func (r *reloadUsers) Reload(adopt func(*acl.Users, []string)) error {
-	adopt(r.from.Load(), r.names)
+func (r *reloadUsers) Reload(adopt func(*acl.Users, []string, []string)) error {
+	adopt(r.from.Load(), r.names, nil)
 	return nil
 }
 

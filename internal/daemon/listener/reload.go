@@ -12,8 +12,8 @@ import (
 type Reloader interface {
 	// Check returns why Reload would refuse the files as they are now.
 	Check() error
-	// Reload calls adoptUsers to give the named users the definitions that they have in from.
-	Reload(adoptUsers func(from *acl.Users, names []string)) error
+	// Reload calls adoptUsers to give the named users and roles the definitions that they have in from.
+	Reload(adoptUsers func(from *acl.Users, names, roles []string)) error
 }
 
 // reloadCommand answers SENTINEL RELOAD.
@@ -41,9 +41,9 @@ func reloadCommand(c *client, _ *command.Command, args [][]byte) {
 }
 
 // adoptUsers ends the same sessions as ACL SETUSER and ACL DELUSER would.
-func (c *client) adoptUsers(from *acl.Users, names []string) {
+func (c *client) adoptUsers(from *acl.Users, names, roles []string) {
 	c.s.usersMu.Lock()
-	changed := c.s.o.Users.Adopt(from, names)
+	changed := c.s.o.Users.Adopt(from, names, roles)
 	c.s.usersChanged()
 	ended := c.s.orphans()
 	for _, u := range changed {

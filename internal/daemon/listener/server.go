@@ -181,7 +181,7 @@ func (s *Server) Reserve(n int) {
 // Rule: R-8.
 func (s *Server) Silence(on bool) { s.pause.silence(on) }
 
-// UserLines are the users of this moment as `user` lines of the config file; nil
+// UserLines are the users of this moment as `role` and `user` lines of the config file; nil
 // when they live in an ACL file.
 //
 // Rule: C-95.
@@ -191,11 +191,7 @@ func (s *Server) UserLines() []string {
 	}
 	s.usersMu.RLock()
 	defer s.usersMu.RUnlock()
-	lines := s.o.Users.ConfLines()
-	for i, line := range lines {
-		lines[i] = "user " + line
-	}
-	return lines
+	return s.o.Users.ConfLines()
 }
 
 // Close stops accepting, lets what was received be answered and what is queued

@@ -19,14 +19,13 @@ type Account struct{ Login, Permissions string }
 // ReadAccounts reads the reply to ACL LIST. It leaves out the users that gosentinel creates for one server.
 func ReadAccounts(lines []string, digest func(string) string) map[string]Account {
 	accounts := map[string]Account{}
-	for _, line := range lines {
-		words := strings.Fields(line)
-		if len(words) < 2 || words[1] == membership.SupervisorUser || words[1] == "gosentinel-import" {
+	for name, rules := range listedRules(lines) { // in any order: into a map
+		if name == membership.SupervisorUser || name == "gosentinel-import" {
 			continue
 		}
 		login, permissions := "", ""
 		// Redis 7.0 prints equal permissions in a different order in each process.
-		for _, rule := range slices.Sorted(slices.Values(words[2:])) {
+		for _, rule := range slices.Sorted(slices.Values(rules)) {
 			switch {
 			case rule == "sanitize-payload": // a reset adds this default
 			case rule == "on", rule == "off", rule == "nopass", strings.HasPrefix(rule, "#"):
@@ -35,7 +34,7 @@ func ReadAccounts(lines []string, digest func(string) string) map[string]Account
 				permissions += rule + " "
 			}
 		}
-		accounts[words[1]] = Account{digest(login), digest(permissions)}
+		accounts[name] = Account{digest(login), digest(permissions)}
 	}
 	return accounts
 }

@@ -13,13 +13,14 @@ func TestServerDrift(t *testing.T) {
 	accounts := func(lines ...string) map[string]Account { return ReadAccounts(lines, strings.ToUpper) }
 	for want, change := range map[string]func(*Instance){
 		"": func(i *Instance) {
-			i.Accounts = accounts("user app on sanitize-payload #1 +set +get", "user gosentinel-supervisor on #9")
+			i.Accounts = accounts("user app on sanitize-payload #1 +set +get", "user gosentinel-supervisor on #9", "role unused +del")
 		},
-		"lacks the user app":      func(i *Instance) { i.Accounts = accounts("user other on") },
-		"app has other passwords": func(i *Instance) { i.Accounts = accounts("user app on #2 +get +set") },
-		"other permissions":       func(i *Instance) { i.Accounts = accounts("user app on #1 +get") },
-		"lacks the module json":   func(i *Instance) { i.Modules = nil },
-		`maxmemory is "0"`:        func(i *Instance) { i.Config["maxmemory"] = "0" },
+		"lacks the user app":        func(i *Instance) { i.Accounts = accounts("user other on") },
+		"app has other passwords":   func(i *Instance) { i.Accounts = accounts("user app on #2 +get +set") },
+		"other permissions":         func(i *Instance) { i.Accounts = accounts("user app on #1 +get") },
+		"app has other permissions": func(i *Instance) { i.Accounts = accounts("role app +del", "user app on #1 +get +set role=app") },
+		"lacks the module json":     func(i *Instance) { i.Modules = nil },
+		`maxmemory is "0"`:          func(i *Instance) { i.Config["maxmemory"] = "0" },
 	} {
 		f := sound()
 		for k := range f.Instances {

@@ -130,7 +130,7 @@ func (l *look) checkBlockingUsers(g group) {
 			l.skip(i.Address, "ACL LIST is not permitted")
 		}
 		for name, user := range i.Users { // in any order: into maps
-			missing := acl.MissingForBlockingPops(user.Rules, replication.VersionOf(i.Info).Major == 6)
+			missing := acl.MissingForBlockingPops(user.Rules, replication.VersionOf(i.Info))
 			// The replicas' user needs write commands for Valkey's slot migration, but never uses the proxy.
 			if len(missing) == 0 || name == i.Config["masteruser"] {
 				continue

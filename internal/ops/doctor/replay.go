@@ -20,15 +20,21 @@ type ServerUser struct {
 // ReadServerUsers reads the reply to ACL LIST.
 func ReadServerUsers(lines []string) ServerUsers {
 	users := ServerUsers{}
-	for _, line := range lines {
-		words := strings.Fields(line)
-		if len(words) >= 2 {
-			user := ServerUser{ServerUser: acl.ReadServerUser(words[2:])}
-			user.Rules = slices.DeleteFunc(words[2:], func(rule string) bool { return strings.HasPrefix(rule, "#") })
-			users[words[1]] = user
-		}
+	for name, rules := range listedRules(lines) { // in any order: into a map
+		user := ServerUser{ServerUser: acl.ReadServerUser(rules)}
+		user.Rules = slices.DeleteFunc(rules, func(rule string) bool { return strings.HasPrefix(rule, "#") })
+		users[name] = user
 	}
 	return users
+}
+
+// listedRules returns the rules of each user in ACL LIST, including those of its roles.
+func listedRules(lines []string) map[string][]string {
+	var words [][]string
+	for _, line := range lines {
+		words = append(words, strings.Fields(line))
+	}
+	return acl.ServerRules(words)
 }
 
 // hasOtherLogin reports whether a client can write with other permissions than those of "default".
@@ -42,15 +48,15 @@ func (users ServerUsers) hasOtherLogin() bool {
 }
 
 // ReplaysAsDefaultUser reports whether a restart of i may replay transactions with the permissions
-// of the user "default". Redis 6.2 and 8.8 do not. Redis 7.0 and Valkey 9.1 do, and untested versions
-// between those two Redis releases count as affected.
+// of the user "default". Redis 6.2, Redis 8.8 and later, and Valkey 9.2 and later do not. Redis 7.0 and
+// Valkey 9.1 do, and untested versions before 8.8 and 9.2 count as affected.
 func (i *Instance) ReplaysAsDefaultUser() bool {
 	version := replication.VersionOf(i.Info)
 	switch {
 	case i.Info["aof_enabled"] != "1":
 		return false
 	case version.Valkey:
-		return true
+		return version.Major < 9 || version.Major == 9 && version.Minor < 2
 	case version.Major == 8:
 		return version.Minor < 8
 	}

@@ -35,3 +35,11 @@ func TestAOFReplayACL(t *testing.T) {
 		require.Equal(t, tc.severity, strings.TrimSuffix(found, " aof-replay-acl 10.0.0.2:6379"), "%+v", tc)
 	}
 }
+
+// Rule: M-14.
+func TestValkeyReplaysAsDefaultUserBefore92(t *testing.T) {
+	for version, want := range map[string]bool{"8.1.0": true, "9.1.0": true, "9.2.2": false, "10.0.0": false} {
+		i := Instance{Info: map[string]string{"aof_enabled": "1", "redis_version": "7.2.4", "valkey_version": version}}
+		require.Equal(t, want, i.ReplaysAsDefaultUser(), version)
+	}
+}

@@ -25,7 +25,7 @@ func Directives(text []byte) (lines []string) {
 
 var (
 	secretSetting = regexp.MustCompile(`(?i)^((?:#gosentinel\s+(?:proxy\s+\S+\s+)?|sentinel\s+)?[^\s=]*(?:pas|auth|secret|token|key\b|rename|loadmodule)[^\s=]*)[\s=].*`)
-	publicRule    = regexp.MustCompile(`^(\(?[-+~&%].*|on|off|nopass|reset(pass|keys|channels)?|all(keys|channels|commands))$`)
+	publicRule    = regexp.MustCompile(`^(\(?[-+~&%].*|on|off|nopass|reset(pass|keys|channels|roles)?|role=[^>#]*|all(keys|channels|commands))$`)
 )
 
 // redact hides the values of a line that may be secret, including those of a mistyped directive.
@@ -36,7 +36,7 @@ func redact(line string) string {
 	case !balanced:
 		return strings.Fields(line)[0] + " " + hidden
 	case len(words) < 2:
-	case strings.EqualFold(words[0], "user"), strings.Contains(line, ">"):
+	case strings.EqualFold(words[0], "user"), strings.EqualFold(words[0], "role"), strings.Contains(line, ">"):
 		for k := 2; k < len(words); k++ {
 			if !publicRule.MatchString(words[k]) {
 				words[k] = hidden

@@ -22,12 +22,17 @@ func (f Files) UserWarnings(server replication.Version) (warnings []string) {
 	if !hasProxy {
 		return nil
 	}
+	var lines [][]string
 	for _, line := range Directives(f["server.conf"]) {
 		words, _ := syntax.Words(line) // the host's check reports unbalanced quotes
+		lines = append(lines, words)
+	}
+	rules := acl.ServerRules(lines)
+	for _, words := range lines {
 		if len(words) < 3 || !strings.EqualFold(words[0], "user") || words[1] == f.Option("server.conf", "masteruser ") {
 			continue
 		}
-		missing := acl.MissingForBlockingPops(words[2:], server.Major == 6)
+		missing := acl.MissingForBlockingPops(rules[words[1]], server)
 		if len(missing) > 0 {
 			warnings = append(warnings, fmt.Sprintf("the user %s may run blocking pops such as BLPOP, but a switchover can close those connections to the proxy; "+
 				"if it runs none, append -@blocking to its line in server.conf, which also removes XREAD, XREADGROUP, WAIT and WAITAOF unless you allow them again, or else append %s, with which it can also interrupt the blocking commands of other users", words[1], strings.Join(missing, " ")))

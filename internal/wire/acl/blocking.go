@@ -19,19 +19,34 @@ var blockingPops = map[string]string{
 	"xreadgroup": "write stream slow blocking",
 }
 
+// blockingMoves are the further ones of Redis after 8.8.
+var blockingMoves = map[string]string{
+	"blmovem": "write list slow blocking",
+	"bzmove":  "write sortedset slow blocking",
+}
+
+// ServerVersion has the fields of replication.Version. The zero value counts as Redis 7.0.
+type ServerVersion = struct {
+	Valkey       bool
+	Major, Minor int
+}
+
 // MissingForBlockingPops returns the rules that a server's user needs before the proxy can move its
 // blocking pops to a new master. It returns none for a user that is disabled or may run no such
 // command. rules follow the name in a "user" line or in ACL LIST.
 //
 // Rule: M-39.
-func MissingForBlockingPops(rules []string, isRedis6 bool) (missing []string) {
+func MissingForBlockingPops(rules []string, server ServerVersion) (missing []string) {
 	if !ReadServerUser(rules).enabled {
 		return nil
 	}
 	selectors := splitSelectors(rules)
 	pops := maps.Clone(blockingPops)
 	idCategories, unblockCategories := "slow connection", "slow connection admin dangerous"
-	if isRedis6 {
+	if !server.Valkey && (server.Major > 8 || server.Major == 8 && server.Minor > 8) {
+		maps.Copy(pops, blockingMoves)
+	}
+	if server.Major == 6 {
 		idCategories = unblockCategories // it has one set of categories for all of CLIENT
 		delete(pops, "blmpop")
 		delete(pops, "bzmpop")

@@ -31,7 +31,17 @@ func TestMissingForBlockingPops(t *testing.T) {
 		{"on,~a),+blpop,(+client)", "", ""},
 	} {
 		rules := strings.Split(tc.rules, ",")
-		require.Equal(t, tc.missing, strings.Join(MissingForBlockingPops(rules, false), " "), tc.rules)
-		require.Equal(t, tc.onRedis6, strings.Join(MissingForBlockingPops(rules, true), " "), tc.rules)
+		require.Equal(t, tc.missing, strings.Join(MissingForBlockingPops(rules, ServerVersion{}), " "), tc.rules)
+		require.Equal(t, tc.onRedis6, strings.Join(MissingForBlockingPops(rules, ServerVersion{Major: 6, Minor: 2}), " "), tc.rules)
+	}
+}
+
+// Rule: M-39.
+func TestBlockingMovesCountWhereTheyExist(t *testing.T) {
+	for _, rule := range []string{"+blmovem", "+bzmove"} {
+		rules := []string{"on", "~*", "+client|id", rule}
+		require.Equal(t, []string{"+client|unblock"}, MissingForBlockingPops(rules, ServerVersion{Major: 8, Minor: 12}))
+		require.Empty(t, MissingForBlockingPops(rules, ServerVersion{Major: 8, Minor: 8}))
+		require.Empty(t, MissingForBlockingPops(rules, ServerVersion{Valkey: true, Major: 9, Minor: 2}))
 	}
 }

@@ -2,7 +2,7 @@ package acl
 
 import "gosentinel/internal/wire/command"
 
-// ConfLines returns the `user` lines of all users that exist once requirepass and the
+// ConfLines returns the lines of all roles and users that exist once requirepass and the
 // declarations are applied, or nil if Users.Apply would fail. fromFile are the users whose
 // passwords come from a file.
 func (d *Declarations) ConfLines(requirePass string, allChannels bool, fromFile []string) []string {
@@ -16,9 +16,5 @@ func (d *Declarations) ConfLines(requirePass string, allChannels bool, fromFile 
 	for _, name := range fromFile {
 		users.SetFilePasswords(name, nil)
 	}
-	lines := users.ConfLines()
-	for i, line := range lines {
-		lines[i] = "user " + line
-	}
-	return lines
+	return users.ConfLines()
 }

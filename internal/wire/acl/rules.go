@@ -1,6 +1,7 @@
 package acl
 
 import (
+	"cmp"
 	"strings"
 
 	"gosentinel/internal/wire/command"
@@ -33,10 +34,10 @@ func mergeSelectors(rules []string) ([]string, error) {
 	return merged, nil
 }
 
-// applyAll applies merged rules up to the first bad one.
-func (u *User) applyAll(table *command.Table, merged []string, allChannels bool) error {
+// applyAll applies merged rules to u, up to the first bad one.
+func (us *Users) applyAll(u *User, merged []string) error {
 	for _, rule := range merged {
-		if err := u.apply(table, rule, allChannels); err != nil {
+		if err := cmp.Or(u.apply(us.table, rule, us.allChannels), u.checkRoles(us.roles)); err != nil {
 			return &RuleError{Rule: rule, Reason: err}
 		}
 	}
@@ -66,9 +67,20 @@ func isUnknownSubcommand(table *command.Table, name string) bool {
 
 // apply applies one rule. allChannels is acl-pubsub-default.
 func (u *User) apply(table *command.Table, rule string, allChannels bool) error {
-	switch strings.ToLower(rule) {
-	case "":
+	switch {
+	case rule == "":
 		return nil
+	case strings.EqualFold(rule, "clearselectors"):
+		u.selectors = nil
+		return nil
+	case rule[0] == '(':
+		return u.addSelector(table, rule, allChannels)
+	case u.isRole:
+		return u.root.apply(table, rule)
+	case RolesOf(rule) != nil:
+		return u.setRoles(RolesOf(rule))
+	}
+	switch strings.ToLower(rule) {
 	case "on":
 		u.on = true
 		return nil
@@ -87,9 +99,8 @@ func (u *User) apply(table *command.Table, rule string, allChannels bool) error 
 	case "skip-sanitize-payload":
 		u.sanitize, u.skipSanitize = false, true
 		return nil
-	case "clearselectors":
-		u.selectors = nil
-		return nil
+	case "resetroles":
+		return u.setRoles(nil)
 	case "reset":
 		*u = *newUser(u.name, allChannels)
 		u.sanitize = true
@@ -98,8 +109,6 @@ func (u *User) apply(table *command.Table, rule string, allChannels bool) error 
 	switch rule[0] {
 	case '>', '<', '#', '!':
 		return u.applyPassword(rule[0], rule[1:])
-	case '(':
-		return u.addSelector(table, rule, allChannels)
 	}
 	return u.root.apply(table, rule)
 }

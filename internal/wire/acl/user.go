@@ -23,6 +23,10 @@ type User struct {
 	selectors    []selector
 
 	filePasswords []string // hashes of the passwords in the user's password file
+
+	isRole    bool     // it has only a name and selectors
+	roleNames []string // replaced, never modified, so copies can share it
+	roles     []*User  // the roles of roleNames; see Users.link
 }
 
 // newUser gives a user who may do nothing.
@@ -131,17 +135,33 @@ func (u *User) Check(c *command.Command, args [][]byte) (why Reason, arg int) {
 	if c.Flags&command.NoAuth != 0 {
 		return ReasonNone, 0
 	}
-	why, arg = u.root.check(c, args)
-	for i := range u.selectors {
-		if why == ReasonNone {
-			break
+	why = ReasonCommand
+	for s := range u.everySelector {
+		w, a := s.check(c, args)
+		if w == ReasonNone {
+			return ReasonNone, 0
 		}
-		w, a := u.selectors[i].check(c, args)
-		if w == ReasonNone || w == ReasonChannel && (why == ReasonCommand || a > arg) {
+		if w == ReasonChannel && (why == ReasonCommand || a > arg) {
 			why, arg = w, a
 		}
 	}
 	return why, arg
+}
+
+// everySelector yields the selectors of the user and of its roles.
+//
+// Rule: K-6.4a.
+func (u *User) everySelector(yield func(*selector) bool) {
+	own := func(of *User) bool {
+		more := yield(&of.root)
+		for i := 0; more && i < len(of.selectors); i++ {
+			more = yield(&of.selectors[i])
+		}
+		return more
+	}
+	for i, more := 0, own(u); more && i < len(u.roles); i++ {
+		more = own(u.roles[i])
+	}
 }
 
 // Missing returns the command whose permission u lacks, for a request that Check has refused.
@@ -162,11 +182,8 @@ func (u *User) Missing(c *command.Command, args [][]byte) *command.Command {
 //
 // Rule: K-1.2 step 5.
 func (u *User) ByCommandAlone(c *command.Command) bool {
-	if !u.root.byCommandAlone(c) {
-		return false
-	}
-	for i := range u.selectors {
-		if !u.selectors[i].byCommandAlone(c) {
+	for s := range u.everySelector {
+		if !s.byCommandAlone(c) {
 			return false
 		}
 	}
@@ -193,11 +210,8 @@ func (u *User) MayListen(channels, patterns []string) bool {
 }
 
 func (u *User) hears(channel string, literal bool) bool {
-	if allowsChannel(&u.root, channel, literal) {
-		return true
-	}
-	for i := range u.selectors {
-		if allowsChannel(&u.selectors[i], channel, literal) {
+	for s := range u.everySelector {
+		if allowsChannel(s, channel, literal) {
 			return true
 		}
 	}
@@ -219,13 +233,14 @@ type Info struct {
 	Passwords []string // sha256, lower-case hex
 	Selector           // of the user itself
 	Selectors []Selector
+	Roles     []string
 }
 
 // Info describes the user for ACL GETUSER.
 //
 // Rule: K-6.4.
 func (u *User) Info() Info {
-	info := Info{Flags: u.flags(), Passwords: slices.Concat(u.passwords, u.filePasswords), Selector: describe(&u.root)}
+	info := Info{Flags: u.flags(), Passwords: slices.Concat(u.passwords, u.filePasswords), Selector: describe(&u.root), Roles: u.roleNames}
 	for i := range u.selectors {
 		info.Selectors = append(info.Selectors, describe(&u.selectors[i]))
 	}
@@ -237,6 +252,9 @@ func describe(s *selector) Selector {
 }
 
 func (u *User) flags() []string {
+	if u.isRole {
+		return nil
+	}
 	flags := []string{"off"}
 	if u.on {
 		flags[0] = "on"
@@ -265,6 +283,9 @@ func (u *User) Description() string {
 	parts = append(parts, u.root.text())
 	for i := range u.selectors {
 		parts = append(parts, "("+u.selectors[i].text()+")")
+	}
+	if len(u.roleNames) > 0 {
+		parts = append(parts, RoleKeyword+"="+strings.Join(u.roleNames, ","))
 	}
 	return strings.Join(parts, " ")
 }

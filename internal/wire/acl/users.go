@@ -20,6 +20,7 @@ type Users struct {
 	allChannels bool
 	byName      map[string]*User
 	names       []string // sorted by bytes
+	roles       map[string]*User
 
 	fromFile map[string][]string // hashes from password files, by user name
 
@@ -35,7 +36,7 @@ type Users struct {
 // users and selectors made later may do with channels when their rules say
 // nothing.
 func New(table *command.Table, allChannels bool) *Users {
-	us := &Users{table: table, allChannels: allChannels, byName: make(map[string]*User)}
+	us := &Users{table: table, allChannels: allChannels, byName: make(map[string]*User), roles: make(map[string]*User)}
 	us.add(newDefault(table))
 	return us
 }
@@ -54,46 +55,53 @@ func (us *Users) User(name string) *User { return us.byName[name] }
 // Names lists all users by bytes. The slice is the caller's.
 func (us *Users) Names() []string { return slices.Clone(us.names) }
 
-// Snapshot gives all users as they are now, in order of Names: what is changed
-// later does not show in them.
+// Snapshot returns all roles and then all users, each sorted by name. Later changes
+// do not show in their descriptions.
 func (us *Users) Snapshot() []User {
-	list := make([]User, len(us.names))
-	for i, name := range us.names {
-		list[i] = *us.byName[name] // a change replaces what it points to as a whole (SetUser)
+	list := make([]User, 0, len(us.roles)+len(us.names))
+	for _, name := range us.RoleNames() {
+		list = append(list, *us.roles[name])
+	}
+	for _, name := range us.names {
+		list = append(list, *us.byName[name]) // a change replaces what it points to as a whole (SetUser)
 	}
 	return list
+}
+
+func (u *User) keyword() string {
+	if u.isRole {
+		return RoleKeyword
+	}
+	return UserKeyword
 }
 
 // Line is the line of the user in ACL LIST and in an ACL file.
 //
 // Rule: C-98.
-func (u *User) Line() string { return "user " + u.name + " " + u.Description() }
+func (u *User) Line() string { return u.keyword() + " " + u.name + " " + u.Description() }
 
-// Lines gives `user <name> <description>` per user, in order of Names: the
+// Lines gives the Line of each role and user, in the order of Snapshot: the
 // reply to ACL LIST and, each ended by a line feed, an ACL file.
 //
 // Rule: C-98, K-6.4.
-func (us *Users) Lines() []string {
-	lines := make([]string, len(us.names))
-	for i, name := range us.names {
-		lines[i] = us.byName[name].Line()
+func (us *Users) Lines() (lines []string) {
+	for _, u := range us.Snapshot() {
+		lines = append(lines, u.Line())
 	}
 	return lines
 }
 
-// ConfLines returns `<name> <description>` for each user, in the order of Names, as the `user` lines
-// of sentinel.conf hold them. It quotes a word that would otherwise be read back differently, which
-// Redis Sentinel does not.
+// ConfLines returns Lines as sentinel.conf holds them. It quotes a word that would otherwise be
+// read back differently, which Redis Sentinel does not.
 //
 // Rule: C-98, R-3.
-func (us *Users) ConfLines() []string {
-	lines := make([]string, len(us.names))
-	for i, name := range us.names {
-		line := resp.AppendWord(nil, name)
-		for word := range strings.SplitSeq(us.byName[name].Description(), " ") {
+func (us *Users) ConfLines() (lines []string) {
+	for _, u := range us.Snapshot() {
+		line := resp.AppendWord([]byte(u.keyword()+" "), u.name)
+		for word := range strings.SplitSeq(u.Description(), " ") {
 			line = resp.AppendWord(append(line, ' '), word)
 		}
-		lines[i] = string(line)
+		lines = append(lines, string(line))
 	}
 	return lines
 }
@@ -126,9 +134,10 @@ func (us *Users) SetUser(name string, rules []string) (Change, error) {
 	if old != nil {
 		next = old.clone()
 	}
-	if err := next.applyAll(us.table, merged, us.allChannels); err != nil {
+	if err := us.applyAll(next, merged); err != nil {
 		return Change{}, err
 	}
+	us.link(next)
 	if old == nil {
 		us.add(next)
 		return Change{User: next, Created: true}, nil
@@ -196,14 +205,16 @@ func (us *Users) DryRun(name string, args [][]byte) (denied string, err error) {
 	return fmt.Sprintf("User %s has no permissions to run the '%s' command", name, u.Missing(c, args).FullName), nil
 }
 
-// replace makes users all there are; a fresh `default` is added if it is
+// replace makes users and roles all there are; a fresh `default` is added if it is
 // missing. The *User of `default` stays.
-func (us *Users) replace(users []*User) {
+func (us *Users) replace(users []*User, roles map[string]*User) {
+	us.roles = roles
 	old := us.byName[DefaultUser]
 	*old = *newDefault(us.table)
 	us.byName = map[string]*User{DefaultUser: old}
 	us.names = []string{DefaultUser}
 	for _, u := range users {
+		us.link(u)
 		if u.name == DefaultUser {
 			*old = *u
 			continue

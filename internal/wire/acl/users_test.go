@@ -228,9 +228,9 @@ func TestConfLines(t *testing.T) {
 	_, err = us.SetUser("", nil)
 	require.NoError(t, err)
 	require.Equal(t, []string{
-		`"" off resetchannels -@all`,
-		`"a\"b" on "~a'b" ~a\b "~\x01" resetchannels -@all (~a resetchannels -@all +ping)`,
-		"default on nopass ~* &* +@all",
+		`user "" off resetchannels -@all`,
+		`user "a\"b" on "~a'b" ~a\b "~\x01" resetchannels -@all (~a resetchannels -@all +ping)`,
+		"user default on nopass ~* &* +@all",
 	}, us.ConfLines())
 }
 

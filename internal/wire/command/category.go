@@ -43,8 +43,8 @@ func CategoryNames() []string {
 // also accepts the categories of newer servers, which ACL CAT does not list.
 func ParseCategory(name string) (Categories, bool) {
 	name = strings.ToLower(name)
-	if name == "array" {
-		return 0, true // Redis 8 has it; it contains no Sentinel command
+	if name == "array" || name == "pathhash" {
+		return 0, true // Redis 8 and Valkey 9.2 have them; they contain no Sentinel command
 	}
 	for i, known := range CategoryNames() {
 		if known == name {

@@ -10,9 +10,16 @@ func aclCommand() *Command {
 				Complexity: "O(1), because the commands and categories never change.",
 				Arguments:  []Argument{str("category", optional)},
 			}),
+			aclWrite("delrole", -3, toAllNodes(), Docs{
+				Summary: "Deletes roles that no user has.", Since: "9.2.0", Complexity: "O(N) for each role, where N is the number of users.",
+				Arguments: []Argument{str("rolename", multiple)},
+			}),
 			aclWrite("deluser", -3, toAllNodes(), Docs{
 				Summary: "Deletes users and closes their connections.", Since: "6.0.0", Complexity: "O(1) amortized for a typical user.",
 				Arguments: []Argument{str("username", multiple)},
+			}),
+			aclWrite("digest", 2, nil, Docs{
+				Summary: "Returns a hash of all users and roles.", Since: "9.2.0", Complexity: "O(N) where N is the number of users and roles.",
 			}),
 			aclWrite("dryrun", -4, nil, Docs{
 				Summary: "Checks whether a user could run a command, without running it.", Since: "7.0.0", Complexity: "O(1).",
@@ -21,6 +28,10 @@ func aclCommand() *Command {
 			aclRead("genpass", -2, Docs{
 				Summary: "Generates a secure random password.", Since: "6.0.0", Complexity: "O(1)",
 				Arguments: []Argument{integer("bits", optional)},
+			}),
+			aclWrite("getrole", 3, nil, Docs{
+				Summary: "Returns the ACL rules and the users of a role.", Since: "9.2.0", Complexity: "O(N) where N is the number of users.",
+				Arguments: []Argument{str("rolename")},
 			}),
 			aclWrite("getuser", 3, nil, Docs{
 				Summary: "Returns the ACL rules of a user.", Since: "6.0.0",
@@ -46,8 +57,15 @@ func aclCommand() *Command {
 				History:   []Change{{"7.2.0", "Entries carry an id and the times of their creation and last change."}},
 				Arguments: []Argument{choice("operation", integer("count"), word("reset", "RESET")).may(optional)},
 			}),
+			aclWrite("roles", 2, nil, Docs{
+				Summary: "Lists the names of all roles.", Since: "9.2.0", Complexity: "O(N) where N is the number of roles.",
+			}),
 			aclWrite("save", 2, toAllNodes(), Docs{
 				Summary: "Writes all users to the ACL file.", Since: "6.0.0", Complexity: "O(N) where N is the number of users.",
+			}),
+			aclWrite("setrole", -3, toAllNodes(), Docs{
+				Summary: "Creates a role or changes its ACL rules.", Since: "9.2.0", Complexity: "O(N) where N is the number of rules given.",
+				Arguments: []Argument{str("rolename"), str("rule", optional, multiple)},
 			}),
 			aclWrite("setuser", -3, toAllNodes(), Docs{
 				Summary: "Creates a user or changes its ACL rules.", Since: "6.0.0", Complexity: "O(N) where N is the number of rules given.",
@@ -107,6 +125,16 @@ SAVE
     Write all users to the ACL file.
 SETUSER <username> <attribute> [<attribute> ...]
     Make a user, or change one, by the given rules.
+DELROLE <rolename> [<rolename> ...]
+    Delete roles that no user has.
+DIGEST
+    Show a hash of all users and roles.
+GETROLE <rolename>
+    Show the rules and the users of a role.
+ROLES
+    List the names of all roles.
+SETROLE <rolename> [<rule> ...]
+    Create a role, or change one, by the given rules.
 USERS
     List the names of all users.
 WHOAMI

@@ -44,6 +44,7 @@ func TestTableAgainstOriginal(t *testing.T) {
 		"client|setname":   "tips new in 7.2.4",
 		"sentinel|explain": "ours", "sentinel|findings": "ours", "sentinel|history": "ours", "sentinel|proxy": "ours", "sentinel|ack": "ours", "sentinel|forget": "ours", "sentinel|maintenance": "ours", "sentinel|lease": "ours",
 		"sentinel|cluster": "ours", "sentinel|clusters": "ours", "sentinel|settings": "ours", "sentinel|reload": "gosentinel only", "sentinel|sync": "gosentinel only", "sentinel|register": "gosentinel only",
+		"acl|delrole": "Valkey 9.2", "acl|digest": "Valkey 9.2", "acl|getrole": "Valkey 9.2", "acl|roles": "Valkey 9.2", "acl|setrole": "Valkey 9.2",
 		"sentinel|primaries": "alias", "sentinel|primary": "alias",
 		"sentinel|get-primary-addr-by-name": "alias", "sentinel|is-primary-down-by-addr": "alias",
 	}

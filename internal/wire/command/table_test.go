@@ -87,7 +87,7 @@ func TestSubcommands(t *testing.T) {
 			require.Equal(t, full+" "+tc.rest, describe(c))
 		}
 	}
-	counts := map[string]int{"acl": 13, "client": 17, "command": 7, "sentinel": 39}
+	counts := map[string]int{"acl": 18, "client": 17, "command": 7, "sentinel": 39}
 	for _, c := range table.Top() {
 		require.Len(t, c.Subcommands, counts[c.Name], c.Name)
 	}
@@ -102,7 +102,7 @@ func TestTips(t *testing.T) {
 		"info": "nondeterministic_output request_policy:all_shards response_policy:special",
 		"ping": "request_policy:all_shards response_policy:all_succeeded",
 	}
-	for _, name := range []string{"acl|deluser", "acl|save", "acl|setuser", "client|setinfo", "client|setname"} {
+	for _, name := range []string{"acl|delrole", "acl|setrole", "acl|deluser", "acl|save", "acl|setuser", "client|setinfo", "client|setname"} {
 		want[name] = "request_policy:all_nodes response_policy:all_succeeded"
 	}
 	for _, c := range NewTable().All() {
@@ -313,8 +313,9 @@ func TestHelp(t *testing.T) {
 			"IS-MASTER-DOWN-BY-ADDR <ip> <port> <current-epoch> <runid>", "MAINTENANCE <master-name> [ON <seconds>|OFF]", "MASTER <master-name>", "MASTERS", "MONITOR <name> <ip> <port> <quorum>",
 			"MYID", "PENDING-SCRIPTS", "PROXY [<id> [HOLD <ms>|RESUME]]", "REGISTER <master-name> <ip> <port> <runid> [CONDITION <code> <text> ...]", "RELOAD [CHECK]", "REMOVE <master-name>", "REPLICAS <master-name>", "RESET <pattern>", "SENTINELS <master-name>",
 			"SET <master-name> <option> <value> [<option> <value> ...]", "SETTINGS [<master-name>]", "SIMULATE-FAILURE [CRASH-AFTER-ELECTION] [CRASH-AFTER-PROMOTION] [HELP]", "SYNC <master-name>", "HELP"}},
-		{"acl", 29, []string{"CAT [<category>]", "DELUSER <username> [<username> ...]", "DRYRUN <username> <command> [<arg> ...]", "GETUSER <username>",
-			"GENPASS [<bits>]", "LIST", "LOAD", "LOG [<count> | RESET]", "SAVE", "SETUSER <username> <attribute> [<attribute> ...]", "USERS", "WHOAMI", "HELP"}},
+		{"acl", 39, []string{"CAT [<category>]", "DELUSER <username> [<username> ...]", "DRYRUN <username> <command> [<arg> ...]", "GETUSER <username>",
+			"GENPASS [<bits>]", "LIST", "LOAD", "LOG [<count> | RESET]", "SAVE", "SETUSER <username> <attribute> [<attribute> ...]", "DELROLE <rolename> [<rolename> ...]", "DIGEST", "GETROLE <rolename>", "ROLES", "SETROLE <rolename> [<rule> ...]",
+			"USERS", "WHOAMI", "HELP"}},
 		{"client", 54, []string{"CACHING (YES|NO)", "GETREDIR", "GETNAME", "ID", "INFO", "KILL <ip:port>", "KILL <option> <value> [<option> <value> [...]]",
 			"LIST [options ...]", "UNPAUSE", "PAUSE <timeout> [WRITE|ALL]", "REPLY (ON|OFF|SKIP)", "SETNAME <name>", "SETINFO <option> <value>",
 			"UNBLOCK <clientid> [TIMEOUT|ERROR]", "TRACKING (ON|OFF) [REDIRECT <id>] [BCAST] [PREFIX <prefix> [...]]", "TRACKINGINFO",
