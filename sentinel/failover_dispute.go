@@ -29,6 +29,10 @@ func (c *Core) noteConflictingHello(m *master, p *peer) {
 			announced)
 		return
 	}
+	// An election can move the master, and needs direct connections anyway (G-103).
+	if !p.isVouchedFor {
+		return
+	}
 	// A single hello may have been in flight while one of the two Sentinels switched.
 	if p.disputeAt == never {
 		p.disputeAt = c.now.Mono
@@ -93,11 +97,16 @@ func (c *Core) confirmMaster(m *master) {
 func (m *master) disputeClaims() []dispute.Claim {
 	claims := []dispute.Claim{m.disputeClaim(m.addr)}
 	for _, p := range m.peers {
-		if !p.isDisplaced() {
+		if p.hasSayInDispute() {
 			claims = append(claims, m.disputeClaim(p.announcedConfig.addr))
 		}
 	}
 	return claims
+}
+
+// hasSayInDispute reports whether p's announcement counts. One that names another master may be forged (G-103).
+func (p *peer) hasSayInDispute() bool {
+	return !p.isDisplaced() && (p.isVouchedFor || p.announcedConfig.addr.Same(p.of.addr))
 }
 
 // disputeClaim gathers what dispute.Settle compares for addr. A server that is unknown or disconnected gets no INFO in its
@@ -113,7 +122,7 @@ func (m *master) disputeClaim(addr replication.Addr) dispute.Claim {
 // countAnnouncers counts the voters, including this Sentinel, that announce addr in its config epoch.
 func (m *master) countAnnouncers(addr replication.Addr) int {
 	n := m.countPeersThat(func(p *peer) bool {
-		return !p.isDisplaced() && p.announcedConfig.epoch == m.configEpoch && p.announcedConfig.addr.Same(addr)
+		return p.hasSayInDispute() && p.announcedConfig.epoch == m.configEpoch && p.announcedConfig.addr.Same(addr)
 	})
 	if addr.Same(m.addr) {
 		n++

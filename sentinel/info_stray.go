@@ -96,6 +96,7 @@ func (c *Core) needsRepointing(r *replica) bool {
 	case !r.isStray(), !r.connected():
 	case c.mustNotReconfigure(r): // it may belong to another group, whose data a full sync would erase
 	case c.maintenanceForbidsRepoint(m, r): // an operator may have changed it on purpose
+	case c.isNamedByNewerHello(&r.instance): // a failover that this Sentinel has missed may have made it so
 	case r.promoted: // a failover is making it the master
 	case r.isSameServerAs(&m.instance): // it is the master under another address, and would replicate from itself
 	case r.isClusterNode(): // Redis Cluster assigns the roles of its nodes
@@ -224,6 +225,9 @@ func (c *Core) demotionWait() time.Duration { return 4 * c.params.PublishPeriod 
 // Rule: B-525.
 func (c *Core) mayDemote(i *instance) bool {
 	m := i.of
+	if c.isNamedByNewerHello(i) {
+		return false
+	}
 	if c.now.Mono >= i.roleSince+c.demotionWait() {
 		return true
 	}

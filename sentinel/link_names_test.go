@@ -211,7 +211,7 @@ func TestNamesAreBorne(t *testing.T) {
 	hello("s2", 0, "db1", 6379)
 	require.Equal(t, []int{0, 1}, []int{bearers("s1"), bearers("s2")}, "a Sentinel that has moved")
 
-	hello("s2", 1, "db9", 7001)
+	w.ask("PUBLISH", helloChannel, "s2,26379,"+peerID(0)+",1,mm,db9,7001,1")
 	w.put(Resolved{Host: "db9", IPs: []string{"10.0.0.3"}})
 	require.Equal(t, "db9", m.addr.Host, "what a peer has said of a name is heard when that is known")
 	require.Equal(t, []int{1, 1, 0}, []int{bearers("db9"), bearers("db1"), bearers("db3")}, "it is db3, which has become the master")

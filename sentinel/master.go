@@ -67,6 +67,7 @@ type master struct {
 	lastPromotion    promotedConfig
 	view             clientView
 	upstreamProbe    *serverProbe    // the server it replicates from, as last queried; nil = never (E-81)
+	announcedProbe   *serverProbe    // the unknown server that a hello announces, as last queried; nil = never (G-103)
 	applicants       []*serverProbe  // registered servers that are being checked (M-3)
 	maintenanceUntil time.Duration   // end of maintenance mode, which suspends automatic failover (G-80); 0 = off
 	switches         []time.Duration // times of its recent switches, oldest first (G-83)
@@ -208,6 +209,7 @@ func (w *masterNode) act(c *Core) {
 	if m.leases != nil {
 		c.touch(m.leases) // the steps below can change whether leases are renewed
 	}
+	c.reconsiderHellos(m)
 	if !c.tilt {
 		c.reviewCopies(m) // compares the servers' data: marks an unfit master down, and protects the best copy
 	}

@@ -13,6 +13,16 @@ type lastHello struct {
 	announcedConfig configuration      // the master's address and config epoch in that hello
 	agreedAt        time.Duration      // the last hello that named the same master as this Sentinel; never = none
 	claim           hello.AddressClaim // a new address of the peer that is not accepted yet
+
+	vouchedConfig hello.Config // of the last direct or signed hello that was processed in full (G-103)
+	isVouchedFor  bool         // announcedConfig is that one
+	unconfirmed   unconfirmedHello
+}
+
+// unconfirmedHello is the last newer configuration that a peer has announced without evidence, and since when.
+type unconfirmedHello struct {
+	config configuration
+	since  time.Duration
 }
 
 // ageHello makes the peer's last hello older by d, for time that the clock missed while the host was suspended. A hello

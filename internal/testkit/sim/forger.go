@@ -9,22 +9,26 @@ import (
 
 // forger publishes false hellos, as any client that may publish on a monitored server can. They
 // announce unknown and real Sentinels at the addresses of other Sentinels, of the receiver itself or
-// of a server. Their epochs and masters repeat what some Sentinel already announces. A nil forger does
-// nothing.
+// of a server. Most repeat the master that some Sentinel already announces. The others name a trap in a
+// higher config epoch, or any server in the same one. A nil forger does nothing.
 //
-// Rule: E-6, W-29.
+// Rule: E-6, W-29, G-103.
 type forger struct {
 	p     *Plan
 	w     *World
 	r     *rng.Rand
-	names []string // of strangers
+	lies  *rng.Rand // chooses the false masters
+	names []string  // of strangers
 }
+
+// trap is where the forger would collect the password of a Sentinel that believes it.
+var trap = Addr{"10.0.6.6", 6379}
 
 func newForger(p *Plan, w *World) *forger {
 	if !p.Forger || p.Originals > 0 {
 		return nil
 	}
-	f := &forger{p: p, w: w, r: rng.New(p.Seed ^ 0xf0e9)}
+	f := &forger{p: p, w: w, r: rng.New(p.Seed ^ 0xf0e9), lies: rng.New(p.Seed ^ 0x11e5)}
 	for range 4 {
 		f.names = append(f.names, fmt.Sprintf("%016x%016x%08x", f.r.Uint64(), f.r.Uint64(), uint32(f.r.Uint64())))
 	}
@@ -53,8 +57,24 @@ func (f *forger) one() {
 			continue
 		}
 		f.w.check.forged[at] = f.w.check.forged[at] || id != home.ID()
-		to.Command("PUBLISH", helloChannel, fmt.Sprintf("%s,%d,%s,%d,%s,%s,%d,%d", at.IP, at.Port, id, says.CurrentEpoch, d.Name, d.Addr.Host, d.Addr.Port, d.ConfigEpoch))
-		f.p.Faults = append(f.p.Faults, strings.Join([]string{stampText(f.w.now), to.name + ": a hello of", id, "at", at.String()}, " "))
+		master, epoch := Addr{d.Addr.Host, d.Addr.Port}, d.ConfigEpoch
+		switch n := f.lies.IntN(10); {
+		case n < 3:
+			master, epoch = trap, epoch+1+uint64(f.lies.IntN(3))
+		case n < 5:
+			master = pick(f.lies, f.w.insts...).addr
+		}
+		to.Command("PUBLISH", helloChannel, fmt.Sprintf("%s,%d,%s,%d,%s,%s,%d,%d", at.IP, at.Port, id, says.CurrentEpoch, d.Name, master.IP, master.Port, epoch))
+		f.p.Faults = append(f.p.Faults, strings.Join([]string{stampText(f.w.now), to.name + ": a hello of", id, "at", at.String(), "names", master.String()}, " "))
+	}
+}
+
+// dials checks that no Sentinel connects to a server on a forged hello's word.
+//
+// Rule: I-62.
+func (k *checker) dials(n *Node, to Addr) {
+	if to == trap {
+		k.fail(n.name, "I-62", "connects to %s, which only a forged hello names", to)
 	}
 }
 

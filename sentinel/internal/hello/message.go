@@ -30,6 +30,16 @@ type Message struct {
 	ConfigEpoch quorum.Epoch
 }
 
+// Config is the part of a hello that names the master.
+type Config struct {
+	Host  string
+	Port  int
+	Epoch quorum.Epoch
+}
+
+// Config returns the configuration that m announces.
+func (m *Message) Config() Config { return Config{m.MasterIP, m.MasterPort, m.ConfigEpoch} }
+
 // String returns the payload to publish.
 func (m *Message) String() string {
 	b := make([]byte, 0, 192)
