@@ -180,6 +180,8 @@ func (t *table) evidence(k int, own Copy) replication.Evidence {
 		return replication.Outdated
 	case evidence != replication.HasData:
 		return evidence
+	case t.Mode == Cluster && s.Info.Role == replication.Replica && s.Info.Empty && !hasHadLink(s.Info) && t.lastKeys() > 0:
+		return replication.Discarded // CLUSTER RESET deletes a replica's keys, and keeps its position
 	case s.Info.Empty && !own.Placed() && t.History.Keys > 0 && t.startedEmpty(k, own, Copy{Keys: t.lastKeys()}):
 		return replication.OtherHistory // it may have copied a master that restarted empty
 	case t.missedFailover(k), t.copiedRestartedServer(k):
