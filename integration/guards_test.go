@@ -4,7 +4,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -220,29 +219,16 @@ func TestForgedHellosWithoutTheSecret(t *testing.T) {
 		t.Run(kind.String(), func(t *testing.T) {
 			t.Parallel()
 			fixture.NeedsOriginal(t)
+			if kind == x && fixture.Programs.Release.Is("valkey-9.2") {
+				tier.NotApplicable(t, "this Sentinel no longer follows such a hello")
+			}
 			lines := []string{"sentinel auth-pass mm the-password-of-the-data"}
 			if kind == o {
 				lines = append(lines, "#gosentinel hello-secret only-the-sentinels-know", "#gosentinel hello-auth require")
 			}
 			c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{DownAfter: fixture.ShortDownAfter, Kinds: []testbed.Kind{kind, kind, kind}, Lines: lines})
-			ln, err := net.Listen("tcp", "127.0.0.1:0")
-			require.NoError(t, err)
-			defer ln.Close()
-			called := make(chan string, 100)
-			go func() {
-				for {
-					conn, err := ln.Accept()
-					if err != nil {
-						return
-					}
-					said := make([]byte, 1000)
-					n, _ := conn.Read(said) // a connection without data counts too
-					conn.Close()
-					called <- string(said[:n])
-				}
-			}()
+			at, called := listenAsForger(t)
 			master := must(c.Master())
-			at := strings.Replace(ln.Addr().String(), ":", ",", 1)
 			for _, r := range c.Redis {
 				must(r.Do("PUBLISH", "__sentinel__:hello", fmt.Sprintf("%s,%s,99,mm,%s,99", at, strings.Repeat("e", 40), at)))
 			}

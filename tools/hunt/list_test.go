@@ -451,4 +451,7 @@ var defects = []defect{
 	{name: "deployment: the lease clock ignores suspend", test: "TestLeaseClockCountsSuspend", in: "internal/proxy/engine", shows: "the clock on which leases", edits: []edit{
 		{"internal/sys/platform/clock_linux.go", "unix.CLOCK_BOOTTIME", "unix.CLOCK_MONOTONIC"},
 	}},
+	{name: "every hello is vouched for", rule: "I-62", edits: []edit{
+		{"sentinel/peer_hello.go", "if from == nil || isVerified {", "if from == nil || isVerified || true {"},
+	}},
 }
