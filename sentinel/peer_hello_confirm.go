@@ -19,9 +19,10 @@ import (
 // confirmHello returns this Sentinel's own address of the new master that p announces, if the servers confirm the switch.
 // The hello's text is never adopted, because a forger's host name could resolve to a server now and elsewhere later.
 func (c *Core) confirmHello(m *master, p *peer, announced replication.Addr) (_ replication.Addr, isConfirmed bool) {
-	// A newer epoch for the current master moves nothing.
+	// A newer epoch for the current master moves nothing here. But if this Sentinel has missed a failover, its own
+	// hellos would then move the peers back to the former master.
 	if current := m.announcedAddr(); announced.Same(current) {
-		return current, true
+		return current, c.seesWholeGroup(m)
 	}
 	addr, info := c.announcedServer(m, announced)
 	if info != nil && hello.ConfirmsSwitch(info, &m.info) {
@@ -29,6 +30,12 @@ func (c *Core) confirmHello(m *master, p *peer, announced replication.Addr) (_ r
 	}
 	c.logUnconfirmedHello(m, p)
 	return replication.Addr{}, false
+}
+
+// seesWholeGroup reports whether m serves, and every known replica responds and follows it. None can then have replaced it.
+func (c *Core) seesWholeGroup(m *master) bool {
+	isUnaccounted := func(r *replica) bool { return r.infoAt == never || r.sdown || r.isStray() }
+	return !c.tilt && m.infoAt != never && c.isHealthyMaster(m) && !slices.ContainsFunc(m.replicas, isUnaccounted)
 }
 
 // mayBeReplaced reports whether m is down or a replica. A master that serves stays; the leader of a real failover demotes it.
