@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
 	"gosentinel/internal/testkit/tier"
 )
@@ -101,10 +102,19 @@ func recentReadsAreReads(t *testing.T, d *deployment) {
 // Rule: P-44, P-47, P-49, P-123.
 func TestCommandsOfCurrentServersSurviveASwitchover(t *testing.T) {
 	t.Parallel()
+	release := fixture.Programs.Release
+	t.Run(release.String(), func(t *testing.T) {
+		if !release.Is("redis-8.12") && !release.Is("valkey-9.2") {
+			tier.NotApplicable(t, "these commands need Redis 8.12 or Valkey 9.2")
+		}
+		useCurrentCommandsAcrossASwitchover(t, release.Is("redis"))
+	})
+}
+
+func useCurrentCommandsAcrossASwitchover(t *testing.T, isRedis bool) {
 	inBothModes(t, [3]int{1}, func(t *testing.T, d *deployment) {
 		c := d.connect(t)
-		switch server := dialWire(t, d.master().Addr()); {
-		case server.do("HIMPORT DISCARDALL") == "0":
+		if isRedis {
 			c.expect("OK", "HIMPORT PREPARE fields f")
 			list, sorted := d.connect(t), d.connect(t)
 			list.send("BLMOVEM {b}list {b}to LEFT LEFT 600 EXACTLY 2 BULK")
@@ -118,13 +128,11 @@ func TestCommandsOfCurrentServersSurviveASwitchover(t *testing.T) {
 				require.Equal(t, "OK, v, 1", c.stepwise("HIMPORT SET "+key+" fields v", "HGET "+key+" f", "BLESS SET "+key+" NO-EVICT"))
 			}
 			require.ElementsMatch(t, []string{"a", "b", "c"}, scanWith(t, c, "BLESS SCAN $cursor NO-EVICT"))
-		case server.do("PHPATHCOUNT {b}paths") == "0":
+		} else {
 			require.NotContains(t, c.do("PHSET {b}paths p FIELDS 1 f v"), "ERR")
 			d.switchover(t)
 			require.Equal(t, []string{"f", "v"}, scanWith(t, c, "PHSCAN {b}paths p $cursor"))
 			require.Equal(t, []string{"p"}, scanWith(t, c, "PHPATHSCAN {b}paths $cursor"))
-		default:
-			tier.NotApplicable(t, "these commands need Redis 8.12 or Valkey 9.2")
 		}
 	})
 }

@@ -97,6 +97,11 @@ func TestDifferenceShowsRepeatedAndMovedLines(t *testing.T) {
 	require.Equal(t, []string{"- hz 1", "+ hz 1"}, Difference([]byte(before), []byte("hz 2\nhz 1")))
 }
 
+func TestDifferenceShowsRolesButNoPasswords(t *testing.T) {
+	added := Difference(nil, []byte("user u on >secret role=a,b\nrole a +get secret"))
+	require.Equal(t, []string{"+ user u on *** role=a,b", "+ role a +get ***"}, added)
+}
+
 // Rule: M-63.
 func TestRisksToData(t *testing.T) {
 	for name, tc := range map[string]struct {
