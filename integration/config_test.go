@@ -50,6 +50,9 @@ func sentinelLines(t *testing.T, s *testbed.Sentinel) []string {
 	require.NoError(t, err)
 	var lines []string
 	for line := range strings.SplitSeq(text, "\n") {
+		if strings.HasPrefix(line, "sentinel known-sentinel ") {
+			line = strings.ReplaceAll(line, `"`, "") // Valkey 9.2 quotes the run ID
+		}
 		if strings.HasPrefix(line, "sentinel ") {
 			lines = append(lines, line)
 		}
