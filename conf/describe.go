@@ -43,7 +43,7 @@ var alwaysDescribed = strings.Fields(`acl-pubsub-default aclfile bind dir logfil
 var localSettings = strings.Fields(`aclfile announce-ip announce-port bind bind-source-addr daemonize dir logfile pidfile port proc-title-template
 	server_cpulist supervised syslog-ident tls-ca-cert-dir tls-client-key-file-pass tls-key-file-pass tls-port unixsocket unixsocketgroup
 	unixsocketperm gosentinel-external-address gosentinel-external-port gosentinel-external-replica-address
-	gosentinel-history gosentinel-http gosentinel-trace tls-alt-key-file-pass`)
+	gosentinel-history gosentinel-http gosentinel-trace gosentinel-verify-names tls-alt-key-file-pass`)
 
 // ownValues return the global `#gosentinel` settings as SENTINEL SETTINGS shows them.
 var ownValues = map[string]func(s *State) []string{
@@ -63,6 +63,7 @@ var ownValues = map[string]func(s *State) []string{
 	"strict-durability": func(s *State) []string { return []string{yesNo(s.StrictDurability)} },
 	"trace":             func(s *State) []string { return wordIfSet(s.TraceFile) },
 	"trace-size":        func(s *State) []string { return sizeWords(s.TraceSize) },
+	"verify-names":      func(s *State) []string { return s.VerifyNames },
 	"zone-of": func(s *State) (lines []string) {
 		for _, z := range s.Zones {
 			lines = append(lines, z.Key+" "+z.Value)

@@ -94,7 +94,7 @@ func looksLikeValues(name string, values []string) bool {
 
 // proxyOptionStems are what the names of the proxy's options begin with.
 var proxyOptionStems = strings.Fields(`listen read-only-listen master sentinel cluster cross-slot map hold lease drain max-clients
-	client-buffer total-buffer threads control http tls idle-timeout unixsocketperm refuse-when-isolated managed-by`)
+	client-buffer total-buffer threads control http tls idle-timeout unixsocketperm refuse-when-isolated managed-by verify-names`)
 
 // unknownSetting is the name of a #gosentinel line that this version does not know.
 type unknownSetting struct {

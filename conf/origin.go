@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gosentinel/internal/wire/certname"
 	"gosentinel/internal/wire/resp"
 )
 
@@ -142,6 +143,7 @@ var runtimeGlobals = []runtimeGlobal{
 	{"resolve-hostnames", "no", func(s *State) string { return yesNo(s.ResolveHostnames) }},
 	{"sentinel-pass", "", func(s *State) string { return s.SentinelPass.Reveal() }},
 	{"sentinel-user", "", func(s *State) string { return s.SentinelUser }},
+	{verifyHostnames, certname.Auto, func(s *State) string { return cmp.Or(s.VerifyHostnames, certname.Auto) }},
 }
 
 const denyScripts = "deny-scripts-reconfig"

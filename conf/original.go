@@ -114,6 +114,7 @@ var unknownNames = []struct {
 		hotkeys-top-k hotkeys-window-seconds maxclients-reserved maxmemory-scripts priority-preemptive-poll-interval-us
 		priority-subnets repl-compression repl-throttling-enabled`},
 	{oldRedis | oldValkey, "tls-groups tls-alt-cert-file tls-alt-key-file tls-alt-key-file-pass"},
+	{oldRedis | anyValkey, "tls-expected-peer-name sentinel-tls-verify-hostnames"},
 	{Redis70 | Redis72 | anyValkey, "gopher-enabled"},
 	{anyRedis | anyValkey, "sentinel-state-config-file"},
 }
@@ -241,6 +242,7 @@ var (
 
 // back says what takes the place of a line on the way back.
 var back = map[string]string{
+	verifyHostnames:                    "remove this line",
 	"state-config-file":                "replace this file with the output of `gosentinel merge-config`",
 	"primary-reboot-down-after-period": "rename it to master-reboot-down-after-period, or remove it for Redis 6.2",
 	"master-reboot-down-after-period":  "remove this line; Redis 6.2 does not have this setting",

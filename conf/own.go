@@ -105,6 +105,7 @@ var ownSettings = map[string]ownSetting{
 	"strict-durability": yesOrNo(func(s *State) *bool { return &s.StrictDurability }),
 	"trace":             optionalFile(func(s *State) *string { return &s.TraceFile }, defaultTraceFile, ""),
 	"trace-size":        size(func(s *State) *int64 { return &s.TraceSize }, minTraceSize, maxTraceSize),
+	"verify-names":      {maxVerifyNames, addVerifyNames},
 	"zone-of":           {2, setZone},
 }
 

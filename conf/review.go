@@ -23,7 +23,7 @@ var acting = strings.Fields(`acl-pubsub-default aclfile acllog-max-len always-sh
 	tls-client-key-file-pass tls-cluster tls-dh-params-file tls-key-file tls-key-file-pass tls-port tls-prefer-server-ciphers
 	tls-protocols tls-replication tls-session-cache-size tls-session-cache-timeout tls-session-caching unixsocket unixsocketperm
 	use-exit-on-panic watchdog-period unixsocketgroup locale-collate log-format log-timestamp-format
-	tls-auth-clients-user tls-auto-reload-interval tls-groups tls-alt-cert-file tls-alt-key-file tls-alt-key-file-pass`)
+	tls-auth-clients-user tls-auto-reload-interval tls-expected-peer-name tls-groups tls-alt-cert-file tls-alt-key-file tls-alt-key-file-pass`)
 
 // stated is a good or bad line with its words, the first in lower case.
 type stated struct {

@@ -53,6 +53,9 @@ func (r *rewriter) sentinel(s *State) {
 		r.cluster(c)
 	}
 	r.sub("current-epoch", true).uint(s.CurrentEpoch).end()
+	if s.VerifyHostnames != "" {
+		r.sub(verifyHostnames, true).word(s.VerifyHostnames).end()
+	}
 	if s.AnnounceIP != "" {
 		r.sub("announce-ip", true).quoted(s.AnnounceIP).end()
 	}

@@ -96,6 +96,7 @@ var subDirectives = map[string]subDirective{
 	"myid":                  {1, passGlobal, false, (*loader).setMyID},
 	"resolve-hostnames":     {1, passGlobal, false, (*loader).setResolve},
 	"announce-hostnames":    {1, passGlobal, false, (*loader).setAnnounce},
+	verifyHostnames:         {1, passGlobal, false, (*loader).setVerifyHostnames},
 
 	"monitor": {4, passMonitor, false, (*loader).setMonitor},
 

@@ -94,6 +94,7 @@ type TLS struct {
 	Ciphers             string // `tls-ciphers`
 	CipherSuites        string // `tls-ciphersuites`
 	Groups              string // `tls-groups`
+	ExpectedPeerName    string // `tls-expected-peer-name`: names separated by spaces
 	PreferServerCiphers bool   // `tls-prefer-server-ciphers`
 	SessionCaching      bool   // `tls-session-caching`; default yes
 	SessionCacheSize    int    // `tls-session-cache-size`, sessions

@@ -140,6 +140,7 @@ func newTLS(r reader) TLS {
 		Ciphers:             r.text("tls-ciphers"),
 		CipherSuites:        r.text("tls-ciphersuites"),
 		Groups:              r.text("tls-groups"),
+		ExpectedPeerName:    r.text("tls-expected-peer-name"),
 		PreferServerCiphers: r.on("tls-prefer-server-ciphers"),
 		SessionCaching:      r.on("tls-session-caching"),
 		SessionCacheSize:    r.int("tls-session-cache-size"),

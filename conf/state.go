@@ -80,6 +80,11 @@ type State struct {
 	ExternalAddresses map[string]string
 	// TranslatedUser gets the external addresses on the main port too; "" = no user.
 	TranslatedUser string
+
+	// VerifyHostnames is `sentinel tls-verify-hostnames`: yes, no, or "" for auto.
+	VerifyHostnames string
+	// VerifyNames are the values of `#gosentinel verify-names`.
+	VerifyNames []string
 }
 
 // AllMasters are the masters, and those that stand for the shards of clusters.

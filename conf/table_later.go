@@ -108,4 +108,6 @@ var tableLater = []directive{
 	text("tls-alt-key-file-pass"),
 	// Redis 8.12 and Valkey 9.2.
 	text("tls-groups"),
+	// Redis 8.12.
+	text("tls-expected-peer-name").checked(expectedPeerName),
 }

@@ -14,7 +14,7 @@ import (
 // Rule: C-64, C-66, C-85, 4.2, 4.7.
 func TestEveryDirectiveIsAccepted(t *testing.T) {
 	require.Len(t, slices.Concat(tableAToH, tableIToZ), 178)
-	require.Len(t, tableLater, 90)
+	require.Len(t, tableLater, 91)
 	for i := range table {
 		d := &table[i]
 		for _, name := range append([]string{d.name, strings.ToUpper(d.name)}, d.aliases...) {

@@ -26,7 +26,7 @@ var securityDirectives = func() []string {
 }()
 
 // ownSecuritySettings are the security directives that follow the #gosentinel prefix.
-var ownSecuritySettings = append([]string{"hello-secret", "hello-auth", "http-tls"}, secretFileSettings...)
+var ownSecuritySettings = append([]string{"hello-secret", "hello-auth", "http-tls", "verify-names"}, secretFileSettings...)
 
 // securityTerms map a part of an unknown name to the directive that its author
 // probably wanted. They catch names that are remembered wrongly, not mistyped.

@@ -15,7 +15,7 @@ import (
 func (c *Core) settings() cmdargs.Settings {
 	return cmdargs.Settings{
 		ResolveHostnames: c.resolveHostnames, AnnounceHostnames: c.announceHostnames, AnnounceIP: c.announceIP, AnnouncePort: c.announcePort,
-		SentinelUser: c.peerUser, SentinelPass: c.peerPass, LogLevel: c.logLevel,
+		SentinelUser: c.peerUser, SentinelPass: c.peerPass, LogLevel: c.logLevel, VerifyHostnames: c.verifyHostnames,
 	}
 }
 
@@ -64,7 +64,7 @@ func (c *Core) configSet(in Request) {
 // applySettings copies the new settings into the core. Those that the command does not name have their current values.
 func (c *Core) applySettings(change cmdargs.Change) {
 	to := change.To
-	c.resolveHostnames, c.announcePort = to.ResolveHostnames, to.AnnouncePort
+	c.resolveHostnames, c.announcePort, c.verifyHostnames = to.ResolveHostnames, to.AnnouncePort, to.VerifyHostnames
 	c.peerUser, c.peerPass = to.SentinelUser, to.SentinelPass
 	// The other settings have effects, which follow the order of the arguments.
 	for _, key := range change.Keys {

@@ -38,6 +38,7 @@ type Core struct {
 	denyScripts       bool
 	resolveHostnames  bool
 	announceHostnames bool
+	verifyHostnames   string // "" = auto
 	announceIP        string
 	announcePort      int
 	announceChangedAt time.Duration          // when the announced address last changed; never if it has not
@@ -103,6 +104,7 @@ func New(now Stamp, boot conf.State, seed uint64) (*Core, error) {
 		denyScripts:       boot.DenyScriptsReconfig,
 		resolveHostnames:  boot.ResolveHostnames,
 		announceHostnames: boot.AnnounceHostnames,
+		verifyHostnames:   boot.VerifyHostnames,
 		announceIP:        boot.AnnounceIP,
 		announcePort:      boot.AnnouncePort,
 		peerUser:          boot.SentinelUser,

@@ -32,6 +32,7 @@ func (c *Core) Durable() (conf.State, Seq) {
 	st.DenyScriptsReconfig = c.denyScripts
 	st.ResolveHostnames = c.resolveHostnames
 	st.AnnounceHostnames = c.announceHostnames
+	st.VerifyHostnames = c.verifyHostnames
 	st.AnnounceIP, st.AnnouncePort = c.announceIP, c.announcePort
 	st.SentinelUser, st.SentinelPass = c.peerUser, c.peerPass
 	st.Masters = make([]*conf.Master, 0, len(c.masters))

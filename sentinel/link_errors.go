@@ -103,6 +103,9 @@ func (c *Core) logSubscribeResult(cn *conn, in *Hello) {
 
 // logConnectionEnd logs why a connection has ended, if that points to a lasting problem.
 func (c *Core) logConnectionEnd(cn *conn, end connerr.End) {
+	if c.reportIdentityMismatch(cn, end) {
+		return
+	}
 	c.logProblem(cn.link, end.Note(&cn.link.openProblems, c.now.Mono, cn.topic(), &cn.earlyEnds))
 }
 

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 
 	"gosentinel/internal/daemon"
@@ -9,6 +10,7 @@ import (
 	"gosentinel/internal/ops/examine"
 	"gosentinel/internal/ops/shell"
 	"gosentinel/internal/sys/tlsdiag"
+	"gosentinel/internal/wire/certname"
 )
 
 // withTLSAdvice adds the option that resolves a TLS mismatch of the CLI's own connection.
@@ -19,6 +21,9 @@ func withTLSAdvice(err error) error {
 		tlsdiag.ServerCertificate: "check --cacert and --sni",
 		tlsdiag.ClientCertificate: "check --cert and --key",
 	}[tlsdiag.Of(err)]
+	if errors.As(err, new(certname.Mismatch)) {
+		advice = "check the address, or give the name with --tls-expected-peer-name"
+	}
 	if advice == "" {
 		return err
 	}

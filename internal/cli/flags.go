@@ -19,6 +19,7 @@ import (
 	"gosentinel/internal/survey"
 	"gosentinel/internal/sys/readlimit"
 	"gosentinel/internal/sys/tlsconf"
+	"gosentinel/internal/wire/certname"
 	"gosentinel/internal/wire/syntax"
 )
 
@@ -44,6 +45,13 @@ type reach struct {
 	configTLS               tlsconf.Settings // from --config; the flags override it
 	configState             *conf.State      // from --config; nil without it
 	requirePass             conf.Secret      // the inline password of the default user in --config
+
+	expectedNames, verifyHostnames string
+	noVerifyHostname               bool
+	hasHostFlag                    bool
+	profileNames                   []string               // verify-names of the profile
+	configNames                    certname.Policy        // from --config; the flags override it
+	certificates                   *tlsconf.AddressMemory // outlasts a reload of the files
 }
 
 func (r *reach) register(c *cobra.Command) {
@@ -67,6 +75,10 @@ func (r *reach) register(c *cobra.Command) {
 	f.StringVar(&r.certificate, "cert", "", "client certificate `file`")
 	f.StringVar(&r.privateKey, "key", "", "client private key `file`")
 	f.StringVar(&r.sni, "sni", "", "TLS server `name`; the certificate must match it")
+	f.StringVar(&r.expectedNames, "tls-expected-peer-name", "", "certificates must have one of these `names`, separated by spaces")
+	f.StringVar(&r.verifyHostnames, "tls-verify-hostnames", "", "whether a certificate must name the address of its server: `yes|no|auto` (default: auto)")
+	f.BoolVar(&r.noVerifyHostname, "no-verify-hostname", false, "the same as --tls-verify-hostnames no")
+	r.certificates = new(tlsconf.AddressMemory)
 	f.BoolVar(&r.insecure, "insecure", false, "skip certificate verification")
 }
 
@@ -124,7 +136,8 @@ func absolute(path string) string {
 func (r *reach) options(c *cobra.Command) (survey.Options, error) {
 	if !r.profileRead {
 		r.profileRead = true
-		err := applyProfile(c)
+		var err error
+		r.profileNames, err = applyProfile(c)
 		if err != nil {
 			return survey.Options{}, err
 		}
@@ -141,7 +154,7 @@ func (r *reach) options(c *cobra.Command) (survey.Options, error) {
 	if r.configState != nil && !hasPassword {
 		r.password = r.configPassword(c)
 	}
-	o := survey.Options{User: r.user, Password: cmp.Or(r.password, os.Getenv(passwordVariable))}
+	o := survey.Options{User: r.user, Password: cmp.Or(r.password, os.Getenv(passwordVariable)), Certificates: r.certificates}
 	if c.Flags().Changed("pass") {
 		c.PrintErrln(visiblePassword)
 	}
@@ -180,6 +193,7 @@ func (r *reach) readConfig(c *cobra.Command) error {
 	cfg := daemon.CheckConfig(r.config, nil).Config
 	s, t := &cfg.Settings, &cfg.Settings.TLS
 	given := c.Flags().Changed
+	r.hasHostFlag = given("host")
 	port, secure := s.Port, s.Port == 0 && t.Port != 0
 	if secure {
 		port = t.Port
@@ -195,15 +209,14 @@ func (r *reach) readConfig(c *cobra.Command) error {
 	if port == 0 && s.UnixSocket != "" && !given("socket") {
 		r.socket = s.UnixSocket
 	}
-	r.configState, r.requirePass = &cfg.State, currentRequirePass(cfg)
+	r.configState, r.requirePass, r.configNames = &cfg.State, currentRequirePass(cfg), daemon.NamePolicy(cfg)
 	if secure {
 		r.tls, r.configTLS = true, daemon.TLSSettings(t.WithPassphrases(cfg.State.SecretFiles))
 	}
 	return nil
 }
 
-// secure is the TLS of redis-cli: the chain is verified, and a name only if one is
-// given, since Sentinels know each other by addresses.
+// secure returns the configuration of all TLS connections of a command.
 func (r *reach) secure() (*tls.Config, error) {
 	set := r.configTLS
 	if set.Client.CertFile != "" && set.Client.KeyFile != "" {
@@ -226,5 +239,5 @@ func (r *reach) secure() (*tls.Config, error) {
 	case set.CADir != "" && !material.HasCAs():
 		return nil, errors.New("--cacertdir: no certificate found in " + set.CADir)
 	}
-	return material.Client(r.sni), nil
+	return r.withNameCheck(material)
 }

@@ -14,6 +14,7 @@ import (
 
 	"gosentinel/internal/ops/bootstrap"
 	"gosentinel/internal/sys/readlimit"
+	"gosentinel/internal/wire/certname"
 	"gosentinel/internal/wire/syntax"
 )
 
@@ -29,7 +30,7 @@ var (
 	// profilePaths are the options whose relative paths start at the profile's directory.
 	profilePaths = []string{"socket", "pass-file", "cacert", "cacertdir", "cert", "key", "instance-pass-file", "requirepass-file", "masterauth-file"}
 	// profileOptions are the flags that a profile can set. None of them confirms or forces an action.
-	profileOptions = append([]string{"sentinel", "user", "tls", "sni", "instance-user", "probe", "master", "http", "stop-timeout", "journal", "journal-size", "user-pass-file"}, profilePaths...)
+	profileOptions = append([]string{"sentinel", "user", "tls", "sni", "tls-expected-peer-name", "tls-verify-hostnames", "instance-user", "probe", "master", "http", "stop-timeout", "journal", "journal-size", "user-pass-file"}, profilePaths...)
 	addressFlags   = []string{"host", "port", "socket", "sentinel", "uri", "config", "probe"}
 	passwordFlags  = []string{"pass", "pass-file", "askpass"}
 	lineEnds       = strings.NewReplacer("\r\n", "\n", "\r", "\n")
@@ -39,33 +40,34 @@ func registerProfile(c *cobra.Command) {
 	c.Flags().String("profile", "", "read default options from this `file` or group, or none (default: "+profileVariable+", or the one that 'init' wrote for this host)")
 }
 
-// applyProfile sets the flags of c that the command line has left out.
+// applyProfile sets the flags of c that the command line has left out, and returns the values of verify-names.
 //
 // Rule: M-22.
-func applyProfile(c *cobra.Command) error {
+func applyProfile(c *cobra.Command) (names []string, _ error) {
 	path, err := findProfile(c, bootstrap.ConfigRoot)
 	if path == "" {
-		return err
+		return nil, err
 	}
 	text, err := readlimit.File(path, maxProfileSize)
 	if err != nil {
-		return fmt.Errorf("cannot read the profile: %w", err)
+		return nil, fmt.Errorf("cannot read the profile: %w", err)
 	}
 	if err := syntax.CheckEncoding(text); err != nil {
-		return fmt.Errorf("%s: %w", path, err)
+		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	// This is decided first, because setting a flag marks it as given.
 	wanted := slices.DeleteFunc(slices.Clone(profileOptions), func(name string) bool { return !takesFromProfile(c, name) })
 	for number, line := range syntax.Lines(lineEnds.Replace(syntax.Decode(string(text)))) {
+		names = append(names, certname.CommentedMembers(line)...)
 		name, value, err := parseProfileLine(line, filepath.Dir(path))
 		if err == nil && slices.Contains(wanted, name) {
 			err = c.Flags().Set(name, value)
 		}
 		if err != nil {
-			return fmt.Errorf("%s:%d: %w", path, number, err)
+			return nil, fmt.Errorf("%s:%d: %w", path, number, err)
 		}
 	}
-	return nil
+	return names, nil
 }
 
 func takesFromProfile(c *cobra.Command, name string) bool {

@@ -42,7 +42,8 @@ func TestSupervisorOptionsOfReleasesOpen(t *testing.T) {
 		c := serverCommand()
 		acceptCommonForms(c)
 		require.NoError(t, c.ParseFlags([]string{"--profile", path}))
-		require.NoError(t, applyProfile(c))
+		_, err := applyProfile(c)
+		require.NoError(t, err)
 		for flag, want := range map[string]string{
 			"master":          "main",
 			"http":            "127.0.0.1:16379",
@@ -64,7 +65,8 @@ func TestJournalOptionsOfReleasesOpen(t *testing.T) {
 		c := serverCommand()
 		acceptCommonForms(c)
 		require.NoError(t, c.ParseFlags([]string{"--profile", path}))
-		require.NoError(t, applyProfile(c))
+		_, err := applyProfile(c)
+		require.NoError(t, err)
 		o := serverOptions{journalAge: c.Flag("journal").Value.String(), journalSize: c.Flag("journal-size").Value.String()}
 		require.NoError(t, o.completeJournal())
 		require.Equal(t, timeline.Limits{Age: 24 * time.Hour, Bytes: 4 << 30}, o.Journal, path)

@@ -144,18 +144,23 @@ func (o *shellOptions) run(c *cobra.Command, args []string) error {
 	if line.first != "" && !line.isName {
 		line.rest = slices.Insert(line.rest, 0, line.first)
 	}
-	connection.Options = append(connection.Options, o.tlsArguments()...)
+	r := o.clientReach()
+	sni, err := r.verifyForClient(c.Context(), connection.Address)
+	if err != nil {
+		return &failure{statusNotSo, withTLSAdvice(err)}
+	}
+	connection.Options = slices.Concat(connection.Options, r.tlsArguments(), sni)
 	return shell.Exec(program, connection, line.rest)
 }
 
-// tlsArguments follows tls-replication for a server, because the Sentinel's own port may differ in TLS.
-func (o *shellOptions) tlsArguments() []string {
+// clientReach follows tls-replication for a server, because the Sentinel's own port may differ in TLS.
+func (o *shellOptions) clientReach() *reach {
 	r := o.reach
 	if r.config != "" && o.toSentinel == "" && !o.cmd.Flags().Changed("tls") {
 		settings := &daemon.CheckConfig(r.config, nil).Config.Settings.TLS
 		r.tls, r.configTLS = settings.Replication, daemon.TLSSettings(settings)
 	}
-	return r.tlsArguments()
+	return &r
 }
 
 // connect returns the client's connection. It sets line.isName if the first word is a master's name.

@@ -74,6 +74,7 @@ func (s *startup) assemble() (*service, error) {
 	if err := s.loadTLS(); err != nil {
 		return nil, err
 	}
+	s.openNameGate()
 	// A second start on the same port must fail as in Redis Sentinel, so that error comes first.
 	cloneErr := checkClone(&s.conf.State, survey.Options{TLS: s.tls.following()})
 	if p.endpoints, err = openEndpoints(s.set, s.tls, s.log); err != nil {
@@ -154,7 +155,8 @@ func (s *startup) connect(p *service, table *command.Table, users *acl.Users, ma
 		Watcher:       p,
 		Metrics:       counters,
 
-		Link: link.Options{Source: s.set.BindSourceAddr, TLS: s.tls.forLinks(), FileLimit: process.OpenFileLimit},
+		Link:  link.Options{Source: s.set.BindSourceAddr, TLS: s.tls.forLinks(), FileLimit: process.OpenFileLimit},
+		Names: s.tls.gate(),
 	})
 	if err != nil {
 		return abort{err.Error()}
@@ -195,6 +197,9 @@ func (s *startup) makeCore(p *service, now sentinel.Stamp, made **sentinel.Core)
 	seed := randomSeed()
 	core, err := sentinel.New(now, s.conf.State, seed)
 	*made = core
+	if gate := s.tls.gate(); gate != nil {
+		gate.core = core
+	}
 	if err != nil || s.conf.State.TraceFile == "" {
 		return core, err
 	}

@@ -36,7 +36,7 @@ func (n *node) act(a sentinel.Action) {
 			ip = a.Addr.Host
 		}
 		n.links.Dial(link.DialOptions{
-			Link: uint64(a.Link), IP: ip, Port: a.Addr.Port, Timeout: a.Timeout, PubSub: a.PubSub, Mute: a.Mute, Abortive: a.Abortive, NoTLS: a.NoTLS,
+			Link: uint64(a.Link), IP: ip, Host: a.Addr.Host, Port: a.Addr.Port, Timeout: a.Timeout, PubSub: a.PubSub, Mute: a.Mute, Abortive: a.Abortive, NoTLS: a.NoTLS,
 		})
 	case sentinel.Hangup:
 		n.links.Hangup(uint64(a.Link))

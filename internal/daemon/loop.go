@@ -26,6 +26,7 @@ func (n *node) run(ctx context.Context, ready func()) error {
 	defer close(n.persister.jobs)
 	defer n.inbox.close()
 	defer n.links.Close()
+	defer n.names.startSaving()()
 	defer n.lastWords()
 
 	n.ready = ready
@@ -136,6 +137,7 @@ func (n *node) turn() {
 	}
 	// After all inputs of the turn, so that one write covers them.
 	n.write(now.Mono)
+	n.names.review(now.Mono)
 	n.links.Flush()
 	n.frontend.Beat()
 	n.alive()

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"crypto/x509"
 	"errors"
 	"io/fs"
 	"log/slog"
@@ -111,6 +112,8 @@ type nodeOptions struct {
 
 	// Link says how instances are dialled; Link.Sink is set by the node.
 	Link link.Options
+	// Names judges the certificates of links. It may be nil.
+	Names *nameGate
 	// Lookup resolves host names; nil is the system's resolver.
 	Lookup lookupFunc
 
@@ -132,6 +135,7 @@ type node struct {
 	submitters []*submitter // of all that ask; they do not change while the node runs
 	clients    *submitter   // that of frontend
 	links      links
+	names      *nameGate
 	persister  *persister
 	probe      saveResult // with which persister began
 	resolver   *resolver
@@ -184,6 +188,11 @@ func newNode(o nodeOptions) (*node, error) {
 		o.links = func(o link.Options) (links, error) { return link.New(o) }
 	}
 	o.Link.Sink = n.happened
+	if n.names = o.Names; n.names != nil {
+		o.Link.Admit = func(d link.DialOptions, leaf *x509.Certificate) error {
+			return n.names.admit(n.clock.now().Mono, d, leaf)
+		}
+	}
 	var err error
 	if n.links, err = o.links(o.Link); err != nil {
 		return nil, err

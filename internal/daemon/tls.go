@@ -33,6 +33,7 @@ type tlsKeys struct {
 	set     conf.TLS
 	files   filewatch.Watcher
 	current atomic.Pointer[tlsPair]
+	names   *nameGate
 
 	passphrases atomic.Pointer[conf.SecretFiles] // once reloaded, they override those of set
 	reloading   sync.Mutex                       // keeps an older result from replacing a newer one
@@ -109,7 +110,10 @@ func (k *tlsKeys) following() *tls.Config {
 	c := current().Clone()
 	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &current().Certificates[0], nil }
 	c.VerifyConnection = func(state tls.ConnectionState) error { return current().VerifyConnection(state) }
-	return c
+	if k.names == nil {
+		return c
+	}
+	return tlsconf.WithNameCheck(c, k.names.checkPeer)
 }
 
 // expiry is when the certificates in use end.

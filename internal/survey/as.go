@@ -5,6 +5,9 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"net"
+	"strings"
+
+	"gosentinel/internal/sys/tlsconf"
 )
 
 // As returns an Asker that reaches nodes as a does, but logs in as another user. If the password is
@@ -13,6 +16,17 @@ func (a *Asker) As(user, password string) *Asker {
 	o := a.options
 	o.User, o.Password = user, password
 	return New(o)
+}
+
+// NoteReplicas takes a reply to SENTINEL REPLICAS, before any of them gets a password.
+//
+// Rule: B-127.
+func (o Options) NoteReplicas(replicas []Fields) {
+	for _, r := range replicas {
+		// An attempt to connect counts as a connection, and only a server that has replied has a run ID.
+		flags := r["flags"]
+		o.Certificates.NoteReplica(r.Address(), r["runid"] != "" && !strings.Contains(flags, "disconnected") && !strings.Contains(flags, "s_down"))
+	}
 }
 
 // Certificate returns the certificate that a node presents. It returns nil and no error if TLS is not
@@ -28,11 +42,7 @@ func (a *Asker) Certificate(ctx context.Context, address string) (*x509.Certific
 		return nil, nil
 	}
 	defer conn.Close()
-	config := a.options.TLS.Clone()
-	if config.ServerName == "" {
-		config.ServerName, _, _ = net.SplitHostPort(address)
-	}
-	secure := tls.Client(conn, config)
+	secure := tls.Client(conn, tlsconf.ForAddress(a.options.TLS, address))
 	if err := secure.HandshakeContext(ctx); err != nil {
 		return nil, err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/redis/go-redis/v9/maintnotifications"
 
 	"gosentinel/internal/sys/redial"
+	"gosentinel/internal/sys/tlsconf"
 )
 
 // Limits of a survey.
@@ -37,6 +38,8 @@ type Options struct {
 	User     string // "" = default
 	Password string
 	TLS      *tls.Config // nil = none. A server name in it is asked of each node
+	// Certificates is the memory that TLS consults, or nil.
+	Certificates *tlsconf.AddressMemory
 	// Dial connects to an address, TLS included; nil = by TCP, or to a unix socket.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// Redial, if not nil, replaces the default for TCP, and keeps host names usable during a DNS outage.
@@ -180,7 +183,7 @@ func (a *Asker) reach(address string) *redis.Options {
 	}
 	return &redis.Options{
 		Network: network, Addr: address, OnConnect: setName, Protocol: 2,
-		Dialer: dial, Username: a.options.User, Password: a.options.Password, TLSConfig: a.options.TLS,
+		Dialer: dial, Username: a.options.User, Password: a.options.Password, TLSConfig: tlsconf.ForAddress(a.options.TLS, address),
 		PoolSize: 1, PipelinePoolSize: -1, PoolTimeout: time.Minute,
 		DialTimeout: a.dialTimeout(), ReadTimeout: cmp.Or(a.options.replyTimeout, patience), WriteTimeout: patience, ContextTimeoutEnabled: true,
 		MaxRetries: -1, DialerRetries: 1, DisableIdentity: true,

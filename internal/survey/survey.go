@@ -233,6 +233,7 @@ func (a *Asker) deepen(ctx context.Context, s *Sentinel) error {
 			return err
 		}
 		m.Replicas, m.Sentinels = ListOf(of[0].Value), ListOf(of[1].Value)
+		a.options.NoteReplicas(m.Replicas)
 		m.Quorum, m.QuorumOK = of[2].Text(), of[2].Err == nil
 		if of[2].Err != nil {
 			m.Quorum = Reason(of[2].Err)

@@ -57,6 +57,7 @@ const (
 	ScriptChildEnd
 	CmdLinkReconnection
 	PubsubLinkReconnection
+	TLSIdentityMismatch
 	typeCount
 )
 
@@ -135,6 +136,7 @@ var catalog = [typeCount]struct {
 	ScriptChildEnd:                {name: "-script-child"},
 	CmdLinkReconnection:           {name: "-cmd-link-reconnection"},
 	PubsubLinkReconnection:        {name: "-pubsub-link-reconnection"},
+	TLSIdentityMismatch:           {name: "-tls-identity-mismatch", level: LevelWarning, gate: GateAddress},
 }
 
 // Name is the event's Pub/Sub channel and the first word of its log line.

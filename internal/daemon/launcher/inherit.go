@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"gosentinel/conf"
+	"gosentinel/internal/wire/certname"
 )
 
 // yesLine is the line that turns an option on.
@@ -107,6 +108,11 @@ func (k *proxy) inheritCurrent(state *conf.State, tls *conf.TLS) (lines [][]stri
 	}
 	if k.clientKey {
 		add("tls-client-key-file-pass", tls.ClientKeyFilePass.Reveal())
+	}
+	if !k.has("tls-verify-hostnames", "tls-expected-peer-name", certname.MembersSetting) {
+		add("tls-verify-hostnames", state.VerifyHostnames)
+		add("tls-expected-peer-name", tls.ExpectedPeerName)
+		add(certname.MembersSetting, strings.Join(state.VerifyNames, ","))
 	}
 	var servers conf.Login
 	if !k.sharded() {

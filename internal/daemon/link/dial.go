@@ -32,7 +32,7 @@ func (l *link) dial(o DialOptions) {
 	case err != nil:
 		l.end(err)
 	case l.set.tls != nil && !o.NoTLS:
-		l.dialTLS(l.to, o.Timeout)
+		l.dialTLS(o)
 	default:
 		if err := l.connect(netip.AddrPortFrom(ip.Unmap(), uint16(o.Port))); err != nil {
 			l.end(err)

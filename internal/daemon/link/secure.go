@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
+	"errors"
 	"net"
 	"net/netip"
 	"sync"
@@ -13,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gosentinel/internal/sys/platform"
+	"gosentinel/internal/sys/tlsconf"
 )
 
 // Sizes of what is moved through a TLS connection at a time, in bytes.
@@ -35,6 +38,9 @@ type secure struct {
 	cancel context.CancelFunc
 	taken  chan struct{} // the loop has taken what was read
 
+	dialled  DialOptions
+	admitted chan struct{} // closed when the link is established
+
 	mu      sync.Mutex
 	conn    *tls.Conn // nil while it is being made
 	shaking bool      // … by a handshake
@@ -45,15 +51,17 @@ type secure struct {
 // notice is what happened to a TLS connection: the kind of it is what is set.
 type notice struct {
 	of      *secure
-	localIP string // it is established
-	came    []byte // this was read
-	room    bool   // it can be written to again
-	err     error  // it is over
+	localIP string            // it is established
+	leaf    *x509.Certificate // with localIP
+	came    []byte            // this was read
+	room    bool              // it can be written to again
+	err     error             // it is over
 }
 
 // dialTLS starts a TLS connection.
-func (l *link) dialTLS(to netip.AddrPort, timeout time.Duration) {
-	t := &secure{set: l.set, link: l, taken: make(chan struct{}, 1)}
+func (l *link) dialTLS(o DialOptions) {
+	to, timeout := l.to, o.Timeout
+	t := &secure{set: l.set, link: l, dialled: o, admitted: make(chan struct{}), taken: make(chan struct{}, 1)}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	l.transport = t
 	go func() {
@@ -62,7 +70,11 @@ func (l *link) dialTLS(to netip.AddrPort, timeout time.Duration) {
 			t.post(notice{of: t, err: err})
 			return
 		}
-		t.read(conn)
+		select {
+		case <-t.admitted:
+			t.read(conn)
+		case <-t.ctx.Done():
+		}
 	}()
 }
 
@@ -89,7 +101,7 @@ func (t *secure) make(to netip.AddrPort, timeout time.Duration) (*tls.Conn, erro
 		tcp.Close()
 		return nil, errNoTLS
 	}
-	conn := tls.Client(tcp, cfg)
+	conn := tls.Client(tcp, tlsconf.ForAddress(cfg, t.dialled.Address()))
 	t.mu.Lock()
 	t.shaking = true
 	t.mu.Unlock()
@@ -105,7 +117,7 @@ func (t *secure) make(to netip.AddrPort, timeout time.Duration) (*tls.Conn, erro
 		return nil, t.ctx.Err()
 	}
 	local, _ := netip.ParseAddrPort(tcp.LocalAddr().String())
-	t.post(notice{of: t, localIP: local.Addr().Unmap().WithZone("").String()})
+	t.post(notice{of: t, localIP: local.Addr().Unmap().WithZone("").String(), leaf: conn.ConnectionState().PeerCertificates[0]})
 	return conn, nil
 }
 
@@ -165,13 +177,43 @@ func (s *Set) readMail() {
 		case n.err != nil:
 			l.end(n.err)
 		case n.localIP != "":
-			l.established(n.localIP)
-			l.write()
+			s.undecided = append(s.undecided, n)
 		case n.room:
 			l.write()
 		default:
 			l.take(n.came)
 			n.of.taken <- struct{}{}
+		}
+	}
+}
+
+// ErrUndecided is the result of Options.Admit that postpones the decision. The link's timeout still applies.
+var ErrUndecided = errors.New("undecided")
+
+// admitWaiting establishes or ends the links whose handshake has finished. Nothing is written before.
+//
+// Rule: B-125.
+func (s *Set) admitWaiting() {
+	waiting := s.undecided
+	s.undecided = nil
+	for _, n := range waiting {
+		l := n.of.link
+		if l.phase == over {
+			continue
+		}
+		var err error
+		if s.admit != nil {
+			err = s.admit(n.of.dialled, n.leaf)
+		}
+		switch {
+		case errors.Is(err, ErrUndecided):
+			s.undecided = append(s.undecided, n)
+		case err != nil:
+			l.end(failure(err.Error()))
+		default:
+			close(n.of.admitted)
+			l.established(n.localIP)
+			l.write()
 		}
 	}
 }

@@ -1,9 +1,13 @@
 package link
 
 import (
+	"cmp"
 	"container/heap"
 	"crypto/tls"
+	"crypto/x509"
+	"net"
 	"net/netip"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -86,6 +90,9 @@ type Options struct {
 	// nil means plain TCP. If it returns nil the connection fails. It is
 	// called from goroutines of its own.
 	TLS func() *tls.Config
+	// Admit decides whether a TLS connection may carry anything, once its certificate's chain is verified.
+	// It is called by Tell, and again by each Tell while it returns ErrUndecided. nil admits all.
+	Admit func(o DialOptions, leaf *x509.Certificate) error
 	// FileLimit gives how many descriptors the process may have, 0 if that is
 	// not known: the last of them are left to files. nil: no limit is known.
 	//
@@ -103,6 +110,7 @@ const spareFiles = 8
 type DialOptions struct {
 	Link    uint64 // its name; never used before, not 0
 	IP      string // an IP address; a host name is not looked up, it fails
+	Host    string // the name or IP by which the server is known; may be ""
 	Port    int
 	Timeout time.Duration // for connecting and TLS together
 	PubSub  bool          // for SUBSCRIBE: what arrives are messages
@@ -112,11 +120,17 @@ type DialOptions struct {
 	NoTLS    bool // plain TCP even if the Set uses TLS
 }
 
+// Address returns host:port, with the name if there is one.
+func (o DialOptions) Address() string {
+	return net.JoinHostPort(cmp.Or(o.Host, o.IP), strconv.Itoa(o.Port))
+}
+
 // Set is all outgoing connections. Its methods must be called from one
 // goroutine, but for Wake and Malformed, and none but Wait ever waits.
 type Set struct {
 	sink      Sink
 	tls       func() *tls.Config
+	admit     func(DialOptions, *x509.Certificate) error
 	fileLimit func() int
 	source    netip.AddrPort // not valid: any
 	sourceErr error          // why no connection can be made at all
@@ -130,6 +144,7 @@ type Set struct {
 	unread     []*link          // those whose socket has more to read
 	ended      []ending         // those whose Down is to be told
 	checks     []uint64         // those whose state is to be told
+	undecided  []notice         // finished handshakes that wait for admit
 	timed      timed            // the links that have a deadline
 	buffers    buffers
 	in         [readSize]byte
@@ -152,7 +167,7 @@ type ending struct {
 
 // New makes an empty Set. An error says which system call failed. Close ends it.
 func New(o Options) (*Set, error) {
-	s := &Set{sink: o.Sink, tls: o.TLS, fileLimit: o.FileLimit, links: make(map[uint64]*link), suspects: make(map[netip.AddrPort]*suspect)}
+	s := &Set{sink: o.Sink, tls: o.TLS, admit: o.Admit, fileLimit: o.FileLimit, links: make(map[uint64]*link), suspects: make(map[netip.AddrPort]*suspect)}
 	if o.Source != "" {
 		ip, err := netip.ParseAddr(o.Source)
 		s.source, s.sourceErr = netip.AddrPortFrom(ip, 0), err
@@ -188,6 +203,7 @@ func (s *Set) Tell() {
 	}
 	s.found = nil
 	s.readMail()
+	s.admitWaiting()
 	s.tellAcks()
 	// Behind the reads: what came in time must not be found overdue.
 	s.expire()

@@ -98,7 +98,7 @@ func (k *masker) setArgs(args [][]byte) [][]byte {
 // plainSettings are the keys of SENTINEL CONFIG SET whose values are no
 // secrets.
 var plainSettings = []string{
-	"resolve-hostnames", "announce-hostnames", "announce-ip", "announce-port", "sentinel-user", "loglevel",
+	"resolve-hostnames", "announce-hostnames", "announce-ip", "announce-port", "sentinel-user", "loglevel", "tls-verify-hostnames",
 }
 
 // configArgs masks the value of sentinel-pass, and of keys that do not exist.

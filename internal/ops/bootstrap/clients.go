@@ -44,13 +44,13 @@ func (d *deployment) clientDirectory() directory {
 	files := directory{
 		"app.pass": []byte(d.password("app.pass")), "viewer.pass": []byte(d.password("viewer.pass")),
 		"url": render("url", v), "app-url": render("app-url", v),
-		"profile": d.expand(render("client-profile", v), v.Host), "prometheus.yml": render("prometheus", v),
+		"profile": append(d.expand(render("client-profile", v), v.Host), d.namesLine(d.Hosts...)...), "prometheus.yml": render("prometheus", v),
 	}
 	if !d.NoTLS {
 		files["ca.crt"] = d.private["ca.crt"]
 	}
 	if d.proxyObstacle() == "" {
-		files[d.ProxyFile()] = render("proxy.conf", d.proxyView())
+		files[d.ProxyFile()] = append(render("proxy.conf", d.proxyView()), d.namesLine(d.Hosts...)...)
 	}
 	// The applications of an older directory may use HAProxy, and need this URL again after a rotation.
 	if d.defaults(d.Hosts[0]).Edition("server.conf") < defaults.LocalProxies {

@@ -37,6 +37,7 @@ func (d *deployment) derive(host string, now time.Time) (directory, error) {
 	if slices.Contains(d.Witnesses, host) {
 		removeServer(wanted)
 	}
+	d.addNames(wanted, host)
 	d.addLimit(wanted, host)
 	d.addNodes(wanted, host)
 	for name, text := range d.folders[scriptsDir] {

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"path"
 	"time"
+
+	"gosentinel/internal/wire/certname"
 )
 
 // CheckCertificate checks the certificate in next, if it or the CA changes. name is the one that
@@ -16,8 +18,7 @@ import (
 //
 // Rule: M-63.
 func (f Files) CheckCertificate(next Files, name string, peers []Files, now time.Time) error {
-	uses := func(setting, file string) bool { return path.Base(next.Option("sentinel.conf", setting+" ")) == file }
-	if !uses("tls-cert-file", "tls.crt") || !uses("tls-ca-cert-file", "ca.crt") {
+	if !next.DeliversCertificates() {
 		return nil // the group has no TLS, or another tool delivers these files
 	}
 	if bytes.Equal(f["tls.crt"], next["tls.crt"]) && bytes.Equal(f["ca.crt"], next["ca.crt"]) {
@@ -35,6 +36,34 @@ func (f Files) CheckCertificate(next Files, name string, peers []Files, now time
 			return errors.New("hosts with the old and the new certificates would reject each other. " +
 				"Change the CA in three steps with apply after each: add the new CA to private/ca.crt, replace the certificates, delete the old CA. " +
 				"If this host is being added, apply once with --skip for it first")
+		}
+	}
+	return nil
+}
+
+// DeliversCertificates reports whether the Sentinel uses the certificates that apply installs.
+func (f Files) DeliversCertificates() bool {
+	uses := func(setting, file string) bool { return path.Base(f.Option("sentinel.conf", setting+" ")) == file }
+	return uses("tls-cert-file", "tls.crt") && uses("tls-ca-cert-file", "ca.crt")
+}
+
+// CheckEndpointChange returns an error if hosts with the old and the new endpoint would reject the installed
+// or the next certificate of this host during the rollout.
+//
+// Rule: B-129.
+func (f Files) CheckEndpointChange(next Files, host, from, to string) error {
+	if !next.DeliversCertificates() || next.Option("sentinel.conf", certname.MembersComment(nil)) == "" {
+		return nil
+	}
+	for _, files := range []Files{f, next} {
+		pair, err := tls.X509KeyPair(files["tls.crt"], files["tls.key"])
+		if err != nil {
+			continue // the host is new, or CheckCertificate reports it
+		}
+		names := func(name string) bool { return pair.Leaf.VerifyHostname(name) == nil }
+		if !names(host) && !(names(from) && names(to)) {
+			return errors.New("hosts with the old and the new endpoint would reject each other's certificates. " +
+				"Restore the old endpoint, and first apply certificates that name both endpoints, or each its host")
 		}
 	}
 	return nil

@@ -17,6 +17,7 @@ import (
 	"gosentinel/internal/serverd"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/sys/tlsconf"
+	"gosentinel/internal/wire/certname"
 	"gosentinel/internal/wire/reply"
 	"gosentinel/internal/wire/syntax"
 	"gosentinel/replication"
@@ -152,7 +153,9 @@ func (s setup) client(to endpoint, login conf.Login) (*survey.Asker, error) {
 		if err != nil {
 			return nil, err
 		}
-		options.TLS = material.Client("")
+		options.TLS = tlsconf.WithNameCheck(material.Client(""), func(c certname.Certificate, address string) error {
+			return new(tlsconf.AddressMemory).Check(daemon.NamePolicy(s.sentinel), c, tlsconf.TargetAt("", address))
+		})
 		// A proxy can have its own certificate, from a CA that only the applications trust.
 		if strings.HasPrefix(to.address, loopback+":") {
 			options.TLS = material.UnverifiedClient("")

@@ -28,6 +28,7 @@ type globalOption struct {
 var globalOptions = []globalOption{
 	{name: "resolve-hostnames", parse: parseYesNo},
 	{name: "announce-hostnames", parse: parseYesNo},
+	{name: "tls-verify-hostnames", parse: func(typed string) (string, error) { return syntax.Choice(typed, "yes", "no", "auto") }},
 	{name: "announce-ip", local: true, parse: func(typed string) (string, error) {
 		if typed != "" && !conf.ValidHost(typed) {
 			return "", errors.New("expected an IP address or a host name")

@@ -128,6 +128,7 @@ func (g *Group) readServers(ctx context.Context) (addresses []string, err error)
 	if err != nil {
 		return nil, err
 	}
+	g.ServerLogin.NoteReplicas(survey.ListOf(replicas))
 	g.journals = map[string]timeline.Summary{}
 	for _, listed := range append([]reply.Fields{master}, survey.ListOf(replicas)...) {
 		if listed["port"] == "0" { // redis-cli --rdb leaves such an entry

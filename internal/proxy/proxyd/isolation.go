@@ -14,6 +14,7 @@ import (
 	"gosentinel/internal/proxy/isolation"
 	"gosentinel/internal/proxy/managed"
 	"gosentinel/internal/sys/redial"
+	"gosentinel/internal/sys/tlsconf"
 )
 
 // pathTestTime is both the period and the TCP timeout of path tests, so a repair is noticed within it.
@@ -213,7 +214,7 @@ func (w *isolationWatch) connect(ctx context.Context, addr string, config *tls.C
 	w.handshakes.Go(func() {
 		ctx, cancel := context.WithTimeout(ctx, engine.SlowServerTimeout)
 		defer cancel()
-		secure := tls.Client(conn, config)
+		secure := tls.Client(conn, tlsconf.ForAddress(config, addr))
 		_ = secure.HandshakeContext(ctx) // without it, the server logs a warning
 		secure.Close()
 	})

@@ -214,6 +214,7 @@ func newServer(ctx context.Context, set *Settings, from *former, log *slog.Logge
 		return nil, err
 	}
 	s := &server{id: rand.Text()[:8], set: *set, log: log, keys: &keys{networkAddresses: networkAddresses}, doors: doors{}, successors: make(chan successor), child: set.Parent != nil, told: map[string]string{}}
+	s.keys.names.protect(configs, set)
 	s.keys.now.Store(configs)
 	s.keys.login.Store(set.serverLogin())
 	if set.BorrowedCertificate {
@@ -289,6 +290,7 @@ func (s *server) reload(ctx context.Context, next Settings) error {
 	if err != nil {
 		return err
 	}
+	s.keys.names.protect(configs, &next)
 	before := s.keys.now.Swap(configs) // who comes to a new door needs them
 	doors, err := s.find(ctx, &next, nil, false)
 	if err != nil {

@@ -36,6 +36,8 @@ type resolver struct {
 	dial    dialFunc
 	entries map[hostUse]*hostEntry
 	results chan lookupResult
+	// leadsTo is called with each address that an announced one is translated to.
+	leadsTo func(announced, dialled string)
 }
 
 type hostUse struct{ host, use string }
@@ -64,13 +66,14 @@ type lookupResult struct {
 func newResolver(rules map[string]string, log *slog.Logger) *resolver {
 	return &resolver{
 		rules: rules, log: log, lookUp: net.DefaultResolver.LookupNetIP, dial: new(net.Dialer).DialContext,
-		entries: map[hostUse]*hostEntry{}, results: make(chan lookupResult),
+		entries: map[hostUse]*hostEntry{}, results: make(chan lookupResult), leadsTo: func(_, _ string) {},
 	}
 }
 
 // mapped applies the `map` rules to an announced address.
 func (r *resolver) mapped(addr string) string {
 	to, _ := syntax.Mapped(r.rules, addr)
+	r.leadsTo(addr, to)
 	return to
 }
 
@@ -109,8 +112,8 @@ func (r *resolver) prefetch(ctx context.Context, addr, runID string) netip.AddrP
 }
 
 // track implements resolve. The entry is nil unless the address has a host name.
-func (r *resolver) track(ctx context.Context, addr, use string) (netip.AddrPort, *hostEntry) {
-	addr = r.mapped(addr)
+func (r *resolver) track(ctx context.Context, announced, use string) (netip.AddrPort, *hostEntry) {
+	addr := r.mapped(announced)
 	if direct, err := netip.ParseAddrPort(addr); err == nil {
 		return direct, nil
 	}
@@ -128,7 +131,10 @@ func (r *resolver) track(ctx context.Context, addr, use string) (netip.AddrPort,
 	if r.refresh(ctx, e, resolvePeriod); !e.ip.IsValid() {
 		return netip.AddrPort{}, e
 	}
-	return netip.AddrPortFrom(e.ip, withPort.Port()), e
+	to := netip.AddrPortFrom(e.ip, withPort.Port())
+	r.leadsTo(announced, to.String())
+	r.leadsTo(addr, to.String())
+	return to, e
 }
 
 // prune forgets the uses that resolve has not seen since the previous call.

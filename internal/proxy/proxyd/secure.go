@@ -25,6 +25,7 @@ type keys struct {
 	gate  *certificateGate            // nil if the client certificate is the proxy's own
 
 	sentinels redial.Dialer
+	names     serverNames
 	// networkAddresses returns the addresses of this host that a loopback server takes for remote ones.
 	networkAddresses func(server netip.Addr) []netip.Addr
 }
@@ -43,11 +44,11 @@ func newConfigs(set *TLS) (*configs, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The system trust store is no fallback: names are not verified, so any public certificate would pass.
+	// The system trust store is no fallback: without a setting for names, any public certificate could pass.
 	if option := set.needsCA(); option != "" && set.CAFile+set.CADir+set.CAData == "" {
 		return nil, errors.New(option + " needs tls-ca-cert-file or tls-ca-cert-dir")
 	}
-	k := &configs{warnings: material.Warnings}
+	k := &configs{warnings: append(material.Warnings, set.Names.Warnings()...)}
 	if set.listenOption() != "" {
 		k.clients = material.Server(set.Clients)
 		k.clients.DynamicRecordSizingDisabled = true
@@ -94,7 +95,7 @@ func (k *keys) dialMaster(to netip.AddrPort) (sockets.Socket, error) {
 	s, err := sockets.Dial(to)
 	config := k.forClients(to)
 	if err == nil && config != nil {
-		s = s.Encrypt(tls.Client, config)
+		s = s.Encrypt(tls.Client, tlsconf.ForAddress(config, to.String()))
 	}
 	return s, err
 }
@@ -128,13 +129,9 @@ func dialFrom(ctx context.Context, source net.Addr, addr string, config *tls.Con
 	if err != nil || config == nil {
 		return conn, err
 	}
-	if config.ServerName == "" {
-		config = config.Clone()
-		config.ServerName, _, _ = net.SplitHostPort(addr) // for SNI
-	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	secure := tls.Client(conn, config)
+	secure := tls.Client(conn, tlsconf.ForAddress(config, addr))
 	err = secure.HandshakeContext(ctx)
 	if err != nil {
 		conn.Close()

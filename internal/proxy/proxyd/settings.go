@@ -17,6 +17,7 @@ import (
 	"gosentinel/internal/proxy/managed"
 	"gosentinel/internal/sys/readlimit"
 	"gosentinel/internal/sys/tlsconf"
+	"gosentinel/internal/wire/certname"
 	"gosentinel/internal/wire/syntax"
 )
 
@@ -80,6 +81,7 @@ type Settings struct {
 // TLS are the settings of encrypted connections.
 type TLS struct {
 	tlsconf.Settings
+	Names          certname.Policy
 	Listen         []string
 	ReadOnly       []string // as Listen, for the read-only endpoint
 	ClientData     string   // the certificate and key for outgoing connections in PEM, unless files name them
@@ -151,6 +153,13 @@ var options = map[string]option{
 	"tls-auth-clients": {1, text(func(s *Settings) *string { return &s.TLS.Clients }, "yes", "no", "optional")},
 	"tls-master":       {1, yes(func(s *Settings) *bool { return &s.TLS.Master })},
 	"tls-sentinel":     {1, yes(func(s *Settings) *bool { return &s.TLS.Others })},
+
+	"tls-verify-hostnames":   {1, text(func(s *Settings) *string { return &s.TLS.Names.Hostnames }, certname.Yes, certname.No, certname.Auto)},
+	"tls-expected-peer-name": {1, value(func(s *Settings) *[]string { return &s.TLS.Names.Expected }, certname.ParseExpected)},
+	certname.MembersSetting: {0, func(s *Settings, w []string) string {
+		s.TLS.Names.Members = append(s.TLS.Names.Members, syntax.List(w...)...)
+		return ""
+	}},
 
 	"master-user":      {1, text(func(s *Settings) *string { return &s.ClusterUser })},
 	"master-pass":      {1, text(func(s *Settings) *string { return &s.ClusterPassword })},
@@ -331,6 +340,7 @@ func Read(name, text string, args []string) (s Settings, wrong []Problem) {
 		if strings.Contains(line, "\x00") {
 			return s, []Problem{{name, n, syntax.ErrEncoding.Error()}}
 		}
+		s.TLS.Names.Members = append(s.TLS.Names.Members, certname.CommentedMembers(line)...)
 		if words, ok := syntax.Words(line); strings.Contains(strings.TrimSpace(line), "\r") && len(words) == 0 {
 			wrong = append(wrong, Problem{name, n, "a carriage return does not end a line; convert the file to LF or CRLF line endings"})
 		} else if !ok {

@@ -188,7 +188,9 @@ func (l *shards) hear(ctx context.Context, o *opinion) {
 	n.polledAt, n.migrations = o.polledAt, o.migrations
 	for _, other := range o.nodes {
 		if !other.Unknown && other.Addr.Port > 0 {
-			l.watch(ctx, l.resolver.mapped(addressOf(&other)), false)
+			addr := l.resolver.mapped(addressOf(&other))
+			l.keys.names.noteNode(addr, &other)
+			l.watch(ctx, addr, false)
 		}
 	}
 	if l.said.Hear(o.nodes, engine.Now()) || l.now == nil {

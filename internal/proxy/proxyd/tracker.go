@@ -40,8 +40,10 @@ type tracking struct {
 
 func newTracking(set *Settings, keys *keys, log *slog.Logger) tracking {
 	ready := make(chan struct{})
+	resolver := newResolver(set.Map, log)
+	resolver.leadsTo = func(announced, dialled string) { keys.names.note(announced, dialled) }
 	return tracking{
-		set: set, keys: keys, log: log, resolver: newResolver(set.Map, log), exposure: newExposure(keys, log), dormancy: newDormancy(),
+		set: set, keys: keys, log: log, resolver: resolver, exposure: newExposure(keys, log), dormancy: newDormancy(),
 		wanted: make(chan struct{}, 1), asked: make(chan order), settings: make(chan Settings), inspect: make(chan inspection),
 		verdicts: make(chan isolationVerdict, 1), ready: ready, markReady: sync.OnceFunc(func() { close(ready) }),
 	}

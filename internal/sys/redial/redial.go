@@ -7,6 +7,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"gosentinel/internal/sys/tlsconf"
 )
 
 const (
@@ -35,11 +37,7 @@ func (d *Dialer) Dial(ctx context.Context, address string, config *tls.Config) (
 	if err != nil || config == nil {
 		return conn, err
 	}
-	if config.ServerName == "" {
-		config = config.Clone()
-		config.ServerName = host
-	}
-	secure := tls.Client(conn, config)
+	secure := tls.Client(conn, tlsconf.ForAddress(config, address))
 	err = secure.HandshakeContext(ctx)
 	if err != nil {
 		conn.Close()

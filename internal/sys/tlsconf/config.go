@@ -163,8 +163,8 @@ func (m *Material) Server(authClients string) *tls.Config {
 }
 
 // Client returns the configuration of outgoing connections. It verifies the
-// server's chain, but its name only if serverName is set: Sentinels announce
-// addresses that certificates do not contain. Without a configured CA it uses
+// server's chain, but its name only if serverName is set; WithNameCheck adds the
+// other rules for names. Without a configured CA it uses
 // the system trust store, as redis-cli does; servers must refuse that case.
 //
 // Rule: B-123.

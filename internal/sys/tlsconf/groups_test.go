@@ -48,5 +48,5 @@ func TestAlternativeCertificateServesOtherClients(t *testing.T) {
 
 	set.Alternative.KeyFile = ""
 	_, err = Load(set)
-	require.ErrorContains(t, err, "must be set together")
+	require.ErrorContains(t, err, "provided without a key")
 }

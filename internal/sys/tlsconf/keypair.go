@@ -70,8 +70,11 @@ func loadKeyPair(p KeyPair) ([]tls.Certificate, error) {
 
 // loadAlternative is loadKeyPair for tls-alt-cert-file and tls-alt-key-file.
 func loadAlternative(p KeyPair) ([]tls.Certificate, error) {
-	if (p.CertFile == "") != (p.KeyFile == "") {
-		return nil, &Error{Summary: "tls-alt-cert-file and tls-alt-key-file must be set together"}
+	switch {
+	case p.CertFile != "" && p.KeyFile == "":
+		return nil, &Error{Summary: "tls-alt-cert-file provided without a key"}
+	case p.CertFile == "" && p.KeyFile != "":
+		return nil, &Error{Summary: "tls-alt-key-file provided without a certificate"}
 	}
 	return loadKeyPair(p)
 }

@@ -1,11 +1,13 @@
 package cmdargs
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"gosentinel/conf"
+	"gosentinel/internal/wire/certname"
 	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel/internal/refusal"
@@ -29,6 +31,7 @@ type Key string
 const (
 	ResolveHostnames  Key = "resolve-hostnames"
 	AnnounceHostnames Key = "announce-hostnames"
+	VerifyHostnames   Key = "tls-verify-hostnames"
 	AnnounceIP        Key = "announce-ip"
 	AnnouncePort      Key = "announce-port"
 	SentinelUser      Key = "sentinel-user"
@@ -37,7 +40,7 @@ const (
 )
 
 // Keys lists all keys in the order of replies.
-var Keys = [...]Key{ResolveHostnames, AnnounceHostnames, AnnounceIP, AnnouncePort, SentinelUser, SentinelPass, LogLevel}
+var Keys = [...]Key{ResolveHostnames, AnnounceHostnames, VerifyHostnames, AnnounceIP, AnnouncePort, SentinelUser, SentinelPass, LogLevel}
 
 // Settings are the values that SENTINEL CONFIG reads and changes.
 //
@@ -45,6 +48,7 @@ var Keys = [...]Key{ResolveHostnames, AnnounceHostnames, AnnounceIP, AnnouncePor
 type Settings struct {
 	ResolveHostnames  bool
 	AnnounceHostnames bool
+	VerifyHostnames   string // yes, no, or "" for auto
 	AnnounceIP        string
 	AnnouncePort      int
 	SentinelUser      string
@@ -55,7 +59,7 @@ type Settings struct {
 // Get returns the reply of SENTINEL CONFIG GET, which lists each key that matches a pattern once.
 func (s Settings) Get(patterns [][]byte) resp.Value {
 	values := [len(Keys)]string{
-		yesNo(s.ResolveHostnames), yesNo(s.AnnounceHostnames), s.AnnounceIP, strconv.Itoa(s.AnnouncePort),
+		yesNo(s.ResolveHostnames), yesNo(s.AnnounceHostnames), cmp.Or(s.VerifyHostnames, certname.Auto), s.AnnounceIP, strconv.Itoa(s.AnnouncePort),
 		s.SentinelUser, s.SentinelPass.Reveal(), strings.ToLower(s.LogLevel),
 	}
 	var out []resp.Value
@@ -126,6 +130,12 @@ func (s *Settings) set(key Key, value string) bool {
 		return yes || strings.EqualFold(value, "no")
 	case AnnounceHostnames:
 		s.AnnounceHostnames = yes
+		return yes || strings.EqualFold(value, "no")
+	case VerifyHostnames:
+		if s.VerifyHostnames = strings.ToLower(value); s.VerifyHostnames == certname.Auto {
+			s.VerifyHostnames = ""
+			return true
+		}
 		return yes || strings.EqualFold(value, "no")
 	case AnnounceIP:
 		s.AnnounceIP = value

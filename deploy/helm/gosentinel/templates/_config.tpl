@@ -7,6 +7,13 @@ tls-ca-cert-file /etc/gosentinel/ca.crt
 tls-auth-clients no
 {{- end }}
 
+{{/* Only the certificate that the chart requests is known to have this name. An older image ignores the line. */}}
+{{- define "gosentinel.verifyNames" -}}
+{{- if .Values.tls.certManager.issuerRef }}
+#gosentinel verify-names {{ include "gosentinel.mainName" . }}.{{ include "gosentinel.domain" . }}
+{{- end }}
+{{- end }}
+
 {{/* Takes (list $ port). */}}
 {{- define "gosentinel.port" -}}
 {{- if (first .).Values.tls.enabled -}}
@@ -56,6 +63,7 @@ include /etc/gosentinel/users.acl
 {{- $group := .Values.sentinel.masterSet }}
 {{- $user := include "gosentinel.user" . -}}
 {{ include "gosentinel.port" (list . 26379) }}
+{{- include "gosentinel.verifyNames" . }}
 dir /data
 sentinel state-config-file /data/state.conf
 sentinel resolve-hostnames yes
@@ -119,6 +127,7 @@ master-pass-file /etc/gosentinel/password
 {{- if .Values.tls.enabled }}
 tls-master yes
 tls-sentinel yes
+{{- include "gosentinel.verifyNames" . }}
 {{ include "gosentinel.certificates" . }}
 {{- end }}
 {{- end }}
@@ -134,5 +143,6 @@ probe 127.0.0.1:8080
 {{- if .Values.tls.enabled }}
 tls yes
 cacert ca.crt
+{{- include "gosentinel.verifyNames" . }}
 {{- end }}
 {{- end }}
