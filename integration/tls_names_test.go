@@ -262,6 +262,9 @@ func TestCertificatesWithoutAddressesFailOver(t *testing.T) {
 			}
 			require.NoError(t, s.Up())
 			promotes(w, s, b)
+			fixture.Logged(t, s.Process, "+switch-master")
+			require.NoError(t, a.Up())
+			w.remembers(s, "a.example")
 		})
 	}
 	t.Run("a replica reconnects with other names", func(t *testing.T) {

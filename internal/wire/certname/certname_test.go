@@ -103,6 +103,8 @@ func TestDefault(t *testing.T) {
 		{"unlisted before the master failed", "", "wiki", Unlisted, MasterAway, refuse},
 		{"renamed while listed", "b", "c", Listed, MasterAway, accept},
 		{"a former master returns", "b", "b extra", Unlisted, Unlisted, accept},
+		{"a master that was never reached returns", "", "b", Vouched, Unlisted, accept},
+		{"a former master's address", "b", "wiki", Vouched, Unlisted, refuse},
 		{"it has another server's certificate", "", "master", Unlisted, Unlisted, accept},
 		{"a former replica's address", "b localhost *.corp CN=node", "wiki localhost *.corp CN=node", Unlisted, Unlisted, refuse},
 		{"an outdated listing", "b", "wiki", Listed, Listed, refuse},

@@ -51,6 +51,7 @@ func (t Target) hosts() []string {
 type Record struct {
 	Named    bool     `json:"named,omitzero"`    // its certificate has named it
 	Listed   bool     `json:"listed,omitzero"`   // it was the master or a connected replica when the master last replied
+	Vouched  bool     `json:"vouched,omitzero"`  // it has been the master, or is a peer
 	Identity []string `json:"identity,omitzero"` // the names of the certificate with which it last accepted the login
 
 	stranger   []string // the identity of a certificate that was not recognized
@@ -82,7 +83,8 @@ func (m Memory) Judge(now time.Duration, p Policy, c Certificate, t Target) erro
 	// This address has had a better proof, and a listing or the role of master can be outdated.
 	case record.Named:
 		return mismatch(t.Hosts, ", which the previous one did")
-	case t.Standing == Vouched:
+	// A master that failed before its certificate was ever seen must still be demoted when it returns.
+	case t.Standing == Vouched, record.Vouched && record.Identity == nil:
 		return nil
 	case t.Standing == MasterPending:
 		return ErrUndecided
@@ -136,7 +138,7 @@ func (m Memory) put(k Key, record Record) {
 // Learn records that the holder of c has accepted the login, and reports whether that is new.
 func (m Memory) Learn(c Certificate, t Target) (changed bool) {
 	old := m[t.Group][t.Address]
-	record := Record{Named: old.Named || c.namesAny(t.hosts()), Listed: old.Listed, Identity: c.identity()}
+	record := Record{Named: old.Named || c.namesAny(t.hosts()), Listed: old.Listed, Vouched: old.Vouched, Identity: c.identity()}
 	m.put(t.Key, record)
 	return record.Named != old.Named || !slices.Equal(record.Identity, old.Identity)
 }
@@ -144,11 +146,11 @@ func (m Memory) Learn(c Certificate, t Target) (changed bool) {
 // Observe records what a master that replies says about an address, and reports whether that is new.
 func (m Memory) Observe(t Target) (changed bool) {
 	record, isRemembered := m[t.Group][t.Address]
-	isListed := t.Standing != Unlisted
-	if t.Standing == MasterPending || t.Standing == MasterAway || isRemembered && record.Listed == isListed {
+	isListed, wasVouched := t.Standing != Unlisted, record.Vouched || t.Standing == Vouched
+	if t.Standing == MasterPending || t.Standing == MasterAway || isRemembered && record.Listed == isListed && record.Vouched == wasVouched {
 		return false
 	}
-	record.Listed = isListed
+	record.Listed, record.Vouched = isListed, wasVouched
 	m.put(t.Key, record)
 	return true
 }
