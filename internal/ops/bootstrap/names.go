@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"path"
 	"slices"
 	"strings"
 
@@ -24,7 +25,8 @@ func (d *deployment) namesLine(hosts ...string) []byte {
 		names = append(names, certname.CommentedMembers(line)...)
 	}
 	// apply has never seen the certificates that another tool delivers, so any names may be in use.
-	if len(names) == 0 && !shared.DeliversCertificates() {
+	isDelivered := shared.DeliversCertificates() && path.Base(shared.Option("server.conf", "tls-cert-file ")) == "tls.crt"
+	if len(names) == 0 && !isDelivered {
 		return nil
 	}
 	if d.Endpoint != "" {
