@@ -342,3 +342,35 @@ func TestProxyExpectsTheAnnouncedName(t *testing.T) {
 		return nil
 	})
 }
+
+// Rule: B-126, B-127.
+func TestOtherServiceAtAClusterNodesAddress(t *testing.T) {
+	w := newSharedCA(t)
+	var nodes []namedServer
+	var buses []string
+	for _, name := range []string{"a", "b"} {
+		port, bus := w.port(), w.port()
+		r, err := w.bed.Redis(name, testbed.RedisOptions{Pass: watchSecret, Lines: append(w.tlsLines(name+".example", port),
+			"cluster-enabled yes", "tls-cluster yes", "cluster-port "+bus, "cluster-node-timeout 1000", "repl-diskless-sync-delay 0")})
+		require.NoError(t, err)
+		nodes, buses = append(nodes, namedServer{r, port}), append(buses, bus)
+	}
+	a, b := nodes[0], nodes[1]
+	id, err := a.Do("CLUSTER", "MYID")
+	require.NoError(t, err)
+	_, slotsErr := a.Do("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+	_, meetErr := a.Do("CLUSTER", "MEET", "127.0.0.1", b.tlsPort, buses[1])
+	require.NoError(t, errors.Join(slotsErr, meetErr))
+	fixture.Until(t, namesPatience, func() error { _, err := b.Do("CLUSTER", "REPLICATE", id.Str); return err })
+	w.follows(b, a)
+
+	proxy := "127.0.0.1:" + w.port()
+	s, err := w.bed.Sentinel("sentinel", testbed.SentinelOptions{Kind: testbed.Ours, Lines: append(w.tlsLines("sentinel.example", w.port()),
+		"#gosentinel cluster shop 127.0.0.1 "+a.tlsPort+" 1", "#gosentinel cluster-set shop auth-pass "+watchSecret,
+		"#gosentinel proxy app cluster shop", "#gosentinel proxy app listen "+proxy)})
+	require.NoError(t, err)
+	w.remembers(s, "b.example")
+	fixture.Until(t, namesPatience, func() error { _, err := testbed.Do(proxy, watchSecret, "SET", "k", "v"); return err })
+	b.Kill()
+	require.False(t, w.getsPassword(w.otherService(b.tlsPort), 12))
+}

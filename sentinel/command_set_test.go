@@ -203,7 +203,7 @@ func TestConfigGet(t *testing.T) {
 	st.SentinelUser, st.SentinelPass = "u", conf.NewSecret("p")
 	r := newRig(t, st)
 	keys, v := pairs(t, r.ask("sentinel", "config", "get", "*"))
-	require.Equal(t, []string{"resolve-hostnames", "announce-hostnames", "announce-ip", "announce-port", "sentinel-user", "sentinel-pass", "loglevel"}, keys)
+	require.Equal(t, []string{"resolve-hostnames", "announce-hostnames", "tls-verify-hostnames", "announce-ip", "announce-port", "sentinel-user", "sentinel-pass", "loglevel"}, keys)
 	require.Equal(t, map[string]string{"resolve-hostnames": "no", "announce-hostnames": "no", "announce-ip": "1.2.3.4",
 		"announce-port": "7", "sentinel-user": "u", "sentinel-pass": "p", "loglevel": "verbose"}, v)
 	keys, _ = pairs(t, r.ask("sentinel", "config", "GET", "LOG*", "announce-?p", "*port", "ANNOUNCE-*"))

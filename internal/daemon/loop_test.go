@@ -122,8 +122,8 @@ func TestEffectsOfTheStart(t *testing.T) {
 		require.Equal(t, []string{
 			"publish +monitor: master m", "publish +fix: x", "publish c: m",
 			"show m 10.0.0.1 6379 false", "show n  0 true",
-			"dial {Link:1 IP:10.0.0.1 Port:1 Timeout:5ns PubSub:true Mute:false Abortive:false NoTLS:false}",
-			"dial {Link:2 IP:10.0.0.2 Port:2 Timeout:5ns PubSub:false Mute:false Abortive:false NoTLS:false}",
+			"dial {Link:1 IP:10.0.0.1 Host:h Port:1 Timeout:5ns PubSub:true Mute:false Abortive:false NoTLS:false}",
+			"dial {Link:2 IP:10.0.0.2 Host:10.0.0.2 Port:2 Timeout:5ns PubSub:false Mute:false Abortive:false NoTLS:false}",
 			"send 1 7 [[PING]]", "hangup 1", "respond 9 v",
 		}, w.front.take())
 		require.Equal(t, "debug", w.level)

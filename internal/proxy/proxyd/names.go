@@ -5,7 +5,9 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"time"
 
+	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/rules/cluster"
 	"gosentinel/internal/sys/tlsconf"
 	"gosentinel/internal/wire/certname"
@@ -29,8 +31,12 @@ type serverNames struct {
 }
 
 type route struct {
-	hosts    []string // oldest first
-	isFailed bool     // the cluster reports that its node at this address is gone
+	hosts []string // oldest first
+
+	// What the cluster last reported about its node at this address, with times of engine.Now.
+	isGone    bool
+	aliveAt   time.Duration // it has replied to another node since
+	expiresAt time.Duration // without a newer report, nothing is known
 }
 
 // protect adds the check to configurations that are not in use yet.
@@ -38,7 +44,7 @@ func (n *serverNames) protect(k *configs, set *Settings) {
 	policy, parent := set.TLS.Names, parentAddress(set)
 	if k.master != nil {
 		k.master = tlsconf.WithNameCheck(k.master, func(c certname.Certificate, address string) error {
-			return n.memory.Check(policy, c, n.target("servers", address))
+			return n.memory.CheckAt(engine.Now(), policy, c, n.target("servers", address))
 		})
 	}
 	if k.sentinels != nil {
@@ -46,7 +52,7 @@ func (n *serverNames) protect(k *configs, set *Settings) {
 			if parent != "" && address == parent {
 				return nil
 			}
-			return n.memory.Check(policy, c, n.target("", address))
+			return n.memory.CheckAt(engine.Now(), policy, c, n.target("", address))
 		})
 	}
 }
@@ -74,8 +80,12 @@ func (n *serverNames) target(group, address string) certname.Target {
 	defer n.mu.Unlock()
 	t, r := tlsconf.TargetAt(group, address), n.routes[address]
 	t.Hosts = slices.Concat(r.hosts, t.Hosts)
-	if r.isFailed {
+	switch {
+	case engine.Now() >= r.expiresAt: // the proxy must be able to return to a cluster whose certificates have all changed
+	case r.isGone:
 		t.Standing = certname.Unlisted
+	default:
+		t.Standing, t.AliveAt = certname.Listed, r.aliveAt
 	}
 	return t
 }
@@ -88,10 +98,15 @@ func (n *serverNames) note(announced, dialled string) {
 	}
 }
 
-// noteNode records what a node of the cluster reports about another.
-func (n *serverNames) noteNode(dialled string, node *cluster.Node) {
+// noteNode records what a node of the cluster reports about another. A node closes a link that has had no reply
+// for half of the node timeout.
+func (n *serverNames) noteNode(dialled string, node *cluster.Node, timeout, validFor time.Duration) {
 	n.update(dialled, func(r *route) {
-		r.isFailed = node.Failed || node.Lost
+		now := engine.Now()
+		r.isGone, r.expiresAt = node.Failed || node.Lost, now+validFor
+		if node.Linked {
+			r.aliveAt = now - timeout/2
+		}
 		r.add(node.Name)
 	})
 }

@@ -189,7 +189,7 @@ func (l *shards) hear(ctx context.Context, o *opinion) {
 	for _, other := range o.nodes {
 		if !other.Unknown && other.Addr.Port > 0 {
 			addr := l.resolver.mapped(addressOf(&other))
-			l.keys.names.noteNode(addr, &other)
+			l.keys.names.noteNode(addr, &other, l.timeout, l.silent())
 			l.watch(ctx, addr, false)
 		}
 	}

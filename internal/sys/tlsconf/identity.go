@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
+	"time"
 
 	"gosentinel/internal/wire/certname"
 )
@@ -93,6 +94,11 @@ func (a *AddressMemory) NoteReplica(address string, isReached bool) {
 //
 // Rule: B-127.
 func (a *AddressMemory) Check(p certname.Policy, c certname.Certificate, t certname.Target) error {
+	return a.CheckAt(0, p, c, t)
+}
+
+// CheckAt is Check for a target that has an AliveAt, on the same clock as now.
+func (a *AddressMemory) CheckAt(now time.Duration, p certname.Policy, c certname.Certificate, t certname.Target) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.memory == nil || len(a.memory[t.Group]) >= maxAddresses {
@@ -101,7 +107,7 @@ func (a *AddressMemory) Check(p certname.Policy, c certname.Certificate, t certn
 	if isReached, isNoted := a.isReached[t.Address]; isNoted && !isReached {
 		t.Standing = certname.Unlisted
 	}
-	err := a.memory.Judge(0, p, c, t)
+	err := a.memory.Judge(now, p, c, t)
 	if err == nil && !p.IsSet() {
 		a.memory.Learn(c, t)
 	}

@@ -15,7 +15,7 @@ func TestConfigGetListsEachKeyOnceInArgumentOrder(t *testing.T) {
 	for patterns, want := range map[string][]string{
 		"nothing":                nil,
 		"loglevel announce-port": {"loglevel", "notice", "announce-port", "7"},
-		"*-HOSTNAMES":            {"resolve-hostnames", "yes", "announce-hostnames", "no"},
+		"*-HOSTNAMES":            {"resolve-hostnames", "yes", "announce-hostnames", "no", "tls-verify-hostnames", "auto"},
 		"*-pass sentinel-*":      {"sentinel-pass", "pw", "sentinel-user", ""},
 	} {
 		var got []string
