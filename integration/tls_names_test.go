@@ -294,6 +294,10 @@ func TestProxyAndCommandsVerifyNames(t *testing.T) {
 		require.Error(t, err)
 		require.Contains(t, out, "TLS identity mismatch")
 
+		out, err = w.run(slices.Concat([]string{"cli", "--to-sentinel", "127.0.0.1:" + port, "--tls", "--cacert", w.ca.CertFile, "-a", watchSecret}, option, []string{"PING"})...)
+		require.Error(t, err)
+		require.Contains(t, out, "TLS identity mismatch")
+
 		// The other service has the address of both the master and a Sentinel.
 		p, err := w.bed.Program("proxy"+strconv.Itoa(k), append([]string{w.bed.Programs.Ours, "proxy", "--listen", "127.0.0.1:" + w.port(), "--master", "mm",
 			"--sentinel", "127.0.0.1:" + port, "--sentinel-pass", watchSecret, "--tls-sentinel", "yes", "--tls-ca-cert-file", w.ca.CertFile}, option...)...)
@@ -373,4 +377,27 @@ func TestOtherServiceAtAClusterNodesAddress(t *testing.T) {
 	fixture.Until(t, namesPatience, func() error { _, err := testbed.Do(proxy, watchSecret, "SET", "k", "v"); return err })
 	b.Kill()
 	require.False(t, w.getsPassword(w.otherService(b.tlsPort), 12))
+}
+
+// Rule: B-125, B-128.
+func TestSettingForNamesInAStateFile(t *testing.T) {
+	w := newSharedCA(t)
+	state := t.TempDir() + "/state.conf"
+	require.NoError(t, os.WriteFile(state+".tls-names", []byte(`{"version":2}`), 0o600))
+	s := w.sentinel(w.port(), "sentinel state-config-file "+state, "sentinel tls-verify-hostnames yes")
+	fixture.Logged(t, s.Process, "reads only version 1")
+	for _, value := range []string{"no", "auto", "yes"} {
+		_, err := s.Do("SENTINEL", "CONFIG", "SET", "tls-verify-hostnames", value)
+		require.NoError(t, err)
+		s.Kill()
+		require.NoError(t, s.Up())
+		got, err := s.Do("SENTINEL", "CONFIG", "GET", "tls*")
+		require.NoError(t, err)
+		require.Equal(t, []string{"tls-verify-hostnames", value}, testbed.Texts(got))
+	}
+	saved, err := os.ReadFile(state)
+	require.NoError(t, err)
+	require.NotContains(t, string(saved), "tls-verify", "0.9.0 would reject the line")
+	_, err = s.Do("SENTINEL", "CONFIG", "SET", "tls-verify-hostnames", "x")
+	require.EqualError(t, err, "ERR Invalid value 'x' to SENTINEL CONFIG SET 'tls-verify-hostnames'")
 }

@@ -40,8 +40,8 @@ func TestShellFollowsTLSReplication(t *testing.T) {
 	o := &shellOptions{}
 	o.cmd, o.reach.config = &cobra.Command{}, filepath.Join(t.TempDir(), "sentinel.conf")
 	require.NoError(t, os.WriteFile(o.reach.config, []byte("port 26379\ntls-replication yes\ntls-ca-cert-file /ca.crt\n"), 0o600))
-	require.Equal(t, []string{"--tls", "--cacert", "/ca.crt"}, o.tlsArguments())
+	require.Equal(t, []string{"--tls", "--cacert", "/ca.crt"}, o.clientReach().tlsArguments())
 
 	o.toSentinel = "localhost"
-	require.Empty(t, o.tlsArguments())
+	require.Empty(t, o.clientReach().tlsArguments())
 }

@@ -29,6 +29,16 @@ func withoutSupplied(tree map[string]string) map[string]string {
 	return tree
 }
 
+// withoutNames removes the line that an upgrade adds to the derived files. TestDerivedFilesVerifyNames checks it.
+func withoutNames(tree map[string]string) map[string]string {
+	for name, text := range tree {
+		tree[name] = namesLine.ReplaceAllString(text, "")
+	}
+	return tree
+}
+
+var namesLine = regexp.MustCompile(`(?m)^#gosentinel verify-names .*\n`)
+
 func upgradedTree(t *testing.T, fixture string) map[string]string {
 	root := copyGroup(t, fixture)
 	derive(t, root).Close()
@@ -133,7 +143,7 @@ func requireFreshDefaults(t *testing.T, root, fixture string) {
 		if !strings.Contains(before[name], "unreachable-after") { // no upgrade turns on the fast failover
 			want = strings.Replace(want, "#gosentinel unreachable-after ", "# ", 1)
 		}
-		require.Equal(t, meaning(want), meaning(string(d.Files[host][name])), missingRule, fixture+" "+name)
+		require.Equal(t, meaning(want), meaning(namesLine.ReplaceAllString(string(d.Files[host][name]), "")), missingRule, fixture+" "+name)
 		if before[name] != "" {
 			require.Equal(t, before[name], readTree(t, root)[name], "the operator's file stays")
 		}

@@ -14,7 +14,7 @@ import (
 
 // Rule: P-73.
 func TestConfirmationWaitsForMastersThatRespond(t *testing.T) {
-	l := newShards(&Settings{}, nil, slog.New(slog.DiscardHandler))
+	l := newShards(&Settings{}, &keys{}, slog.New(slog.DiscardHandler))
 	polled := func(master bool) *clusterNode {
 		return &clusterNode{nodes: []cluster.Node{{Myself: true, Master: master}}, polledAt: engine.Now()}
 	}

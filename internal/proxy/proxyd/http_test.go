@@ -20,7 +20,7 @@ import (
 
 // idleMonitor returns a monitor whose tracker is not running.
 func idleMonitor(t *testing.T) (*monitor, *loop) {
-	l := newLoop(&Settings{}, nil, slog.New(slog.DiscardHandler))
+	l := newLoop(&Settings{}, &keys{}, slog.New(slog.DiscardHandler))
 	l.engine = idleEngine(t)
 	m := newMonitor(&l.tracking, true)
 	t.Cleanup(func() { m.server.Close(0) })

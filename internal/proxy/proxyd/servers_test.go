@@ -14,7 +14,7 @@ import (
 // Rule: P-14, P-49.
 func TestRunIDsFromSentinels(t *testing.T) {
 	const plain, named = "127.0.0.1:1", "db:1"
-	l := newLoop(&Settings{}, nil, slog.New(slog.DiscardHandler))
+	l := newLoop(&Settings{}, &keys{}, slog.New(slog.DiscardHandler))
 	report := func(s *sentinel, id string) {
 		s.servers.recordMaster(map[string]string{"ip": "127.0.0.1", "port": "1", "runid": id})
 		s.servers.recordReplicas(resp.Value{Elems: []resp.Value{pairsOf([][2]string{{"ip", "db"}, {"port", "1"}, {"runid", id}})}})

@@ -22,7 +22,7 @@ import (
 func TestANodeOfAnotherCluster(t *testing.T) {
 	ctx, end := context.WithCancel(t.Context())
 	end() // no node is queried
-	l := newShards(&Settings{}, nil, slog.New(slog.DiscardHandler))
+	l := newShards(&Settings{}, &keys{}, slog.New(slog.DiscardHandler))
 	l.engine = idleEngine(t)
 	node := func(id string, port int, epoch uint64, slots ...cluster.Range) cluster.Node {
 		return cluster.Node{ID: id, Addr: replication.Addr{Host: "127.0.0.1", IP: "127.0.0.1", Port: port}, Master: true, Epoch: epoch, Slots: slots}
@@ -67,7 +67,7 @@ func TestProxyOfARemovedClusterHostRefusesClients(t *testing.T) {
 		"its user has been broken": {managed.Apply, true, [3]error{rejects, rejects, rejects}, false},
 		"a self-managed cluster":   {managed.Operator, false, [3]error{down, rejects, rejects}, false},
 	} {
-		l := newShards(&Settings{ManagedBy: tc.owner}, nil, slog.New(slog.DiscardHandler))
+		l := newShards(&Settings{ManagedBy: tc.owner}, &keys{}, slog.New(slog.DiscardHandler))
 		l.engine = idleEngine(t)
 		var table []cluster.Node
 		for k := range tc.errs {
@@ -101,7 +101,7 @@ func TestProxyOfARemovedClusterHostRefusesClients(t *testing.T) {
 
 // Rule: O-132.
 func TestProbesFollowTheMasters(t *testing.T) {
-	l := newShards(&Settings{}, nil, slog.New(slog.DiscardHandler))
+	l := newShards(&Settings{}, &keys{}, slog.New(slog.DiscardHandler))
 	l.published = []engine.Node{{Name: "stays"}, {Name: "demoted"}, {Name: "leaves"}}
 	l.probeMasters(t.Context())
 	kept := l.probes["stays"]
