@@ -69,6 +69,8 @@ func (c *Core) targetOf(i *instance) certname.Target {
 	}
 	t.WasListed = m.info.EntryOf(i.addr) != nil
 	switch {
+	// A failover that this Sentinel has missed may have promoted it.
+	case m.role == replication.Replica && (replication.Reported{Host: m.info.MasterHost, Port: m.info.MasterPort}).Is(i.addr):
 	case m.sdown || m.infoError || m.role == replication.Replica || c.unresponsiveFor(m.link) > 0:
 		t.Standing = certname.MasterAway
 	case m.infoAt == never:
