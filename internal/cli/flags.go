@@ -76,7 +76,7 @@ func (r *reach) register(c *cobra.Command) {
 	f.StringVar(&r.privateKey, "key", "", "client private key `file`")
 	f.StringVar(&r.sni, "sni", "", "TLS server `name`; the certificate must match it")
 	f.StringVar(&r.expectedNames, "tls-expected-peer-name", "", "certificates must have one of these `names`, separated by spaces")
-	f.StringVar(&r.verifyHostnames, "tls-verify-hostnames", "", "whether a certificate must name the address of its server: `yes|no|auto` (default: auto)")
+	f.StringVar(&r.verifyHostnames, "tls-verify-hostnames", "", "`mode` yes requires that a certificate names its address; no, or auto (the default)")
 	f.BoolVar(&r.noVerifyHostname, "no-verify-hostname", false, "the same as --tls-verify-hostnames no")
 	r.certificates = new(tlsconf.AddressMemory)
 	f.BoolVar(&r.insecure, "insecure", false, "skip certificate verification")
