@@ -25,11 +25,26 @@ func (c *Core) confirmHello(m *master, p *peer, announced replication.Addr) (_ r
 		return current, c.seesWholeGroup(m)
 	}
 	addr, info := c.announcedServer(m, announced)
-	if info != nil && hello.ConfirmsSwitch(info, &m.info) {
+	if info != nil && m.switchTo(addr, info).IsConfirmed() {
 		return addr, true
 	}
 	c.logUnconfirmedHello(m, p)
 	return replication.Addr{}, false
+}
+
+// switchTo collects what the servers report about a switch to the server at addr.
+func (m *master) switchTo(addr replication.Addr, info *replication.Info) hello.Switch {
+	s := hello.Switch{Announced: info, Replaced: &m.info, ReplacedFollows: m.role == replication.Replica && m.reportsToFollow(addr)}
+	for _, r := range m.replicas {
+		if r.sdown || r.infoAt == never || r.role != replication.Replica {
+			continue
+		}
+		s.ReplicaFollows = s.ReplicaFollows || r.reportsToFollow(addr)
+		if r.reportsToFollow(m.addr) {
+			s.Remaining = append(s.Remaining, &r.info)
+		}
+	}
+	return s
 }
 
 // seesWholeGroup reports whether m serves, and every known replica responds and follows it. None can then have replaced it.

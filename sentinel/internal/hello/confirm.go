@@ -1,18 +1,47 @@
 package hello
 
-import "gosentinel/replication"
+import (
+	"slices"
 
-// ConfirmsSwitch reports whether a server's INFO fits a hello that announces it as the successor of a master.
-// replaced is that master's last INFO.
+	"gosentinel/replication"
+)
+
+// Switch is what the servers report about a hello that announces the successor of a master.
+type Switch struct {
+	Announced *replication.Info // recent
+	Replaced  *replication.Info // the last one, which is empty if the master has never replied
+	// Remaining are the responding replicas that still follow the replaced master.
+	Remaining []*replication.Info
+	// ReplacedFollows and ReplicaFollows say who replicates from the announced server.
+	ReplacedFollows, ReplicaFollows bool
+}
+
+// IsConfirmed reports whether a failover has made the announced server the master.
 //
 // Rule: G-103.
-func ConfirmsSwitch(announced, replaced *replication.Info) bool {
+func (s Switch) IsConfirmed() bool {
+	announced, replaced := s.Announced, s.Replaced
+	hasMoreData := func(replica *replication.Info) bool {
+		return replica.ReplID != announced.ReplID2 || replica.Offset >= announced.SecondOffset
+	}
+	switch {
 	// A failover is announced only after the promotion.
-	if announced.Role != replication.Master {
+	case announced.Role != replication.Master:
+		return false
+	// Only a client that may reconfigure the master can have demoted it.
+	case s.ReplacedFollows:
+		return true
+	// The switch would erase that replica's writes. After a real failover, the leader soon repoints it.
+	case slices.ContainsFunc(s.Remaining, hasMoreData):
+		return false
+	// A Sentinel that has started after the failover knows no history that the switch could contradict.
+	case replaced.ReplID == "":
+		return true
+	// A former master that was never demoted still has the replication ID that its successor left behind. It
+	// lacks all writes since.
+	case announced.ReplID == replaced.ReplID2:
 		return false
 	}
-	// A former master that was never demoted still has the replication ID that its successor left behind. It lacks
-	// all writes since.
-	isPredecessor := announced.ReplID != "" && announced.ReplID == replaced.ReplID2
-	return !isPredecessor
+	// A restart gives a former master a new ID too, so the switch needs evidence of a promotion.
+	return announced.ReplID2 == replaced.ReplID || s.ReplicaFollows
 }

@@ -1,0 +1,38 @@
+package hello
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/replication"
+)
+
+// Rule: G-103.
+func TestSwitchIsConfirmed(t *testing.T) {
+	master := func(id, previous string, since int64) *replication.Info {
+		return &replication.Info{Role: replication.Master, ReplID: id, ReplID2: previous, SecondOffset: since}
+	}
+	remaining := func(offset int64) []*replication.Info {
+		return []*replication.Info{{Role: replication.Replica, ReplID: "b", Offset: offset}}
+	}
+	replaced, unknown := master("b", "a", 50), &replication.Info{}
+	promoted, restarted := master("c", "b", 101), master("x", "a", 50)
+	for name, tc := range map[string]struct {
+		Switch
+		want bool
+	}{
+		"promoted":                          {Switch{Announced: promoted, Replaced: replaced, Remaining: remaining(100)}, true},
+		"a replica is ahead":                {Switch{Announced: promoted, Replaced: replaced, Remaining: remaining(101)}, false},
+		"not promoted yet":                  {Switch{Announced: remaining(100)[0], Replaced: unknown}, false},
+		"former master":                     {Switch{Announced: master("a", "", 0), Replaced: replaced, ReplicaFollows: true}, false},
+		"restarted former master":           {Switch{Announced: restarted, Replaced: replaced}, false},
+		"the same with a stale replica":     {Switch{Announced: restarted, Replaced: replaced, ReplicaFollows: true, Remaining: remaining(10)}, false},
+		"the same for a new Sentinel":       {Switch{Announced: restarted, Replaced: unknown, Remaining: remaining(10)}, false},
+		"two missed failovers":              {Switch{Announced: master("d", "c", 200), Replaced: replaced, ReplicaFollows: true}, true},
+		"the Sentinel was down":             {Switch{Announced: promoted, Replaced: unknown}, true},
+		"the master has become its replica": {Switch{Announced: restarted, Replaced: replaced, ReplacedFollows: true, Remaining: remaining(10)}, true},
+	} {
+		require.Equal(t, tc.want, tc.IsConfirmed(), name)
+	}
+}
