@@ -153,7 +153,11 @@ func (s *session) restore() {
 		return
 	}
 	s.setRestoring(false)
-	s.deadline, st.interrupted = 0, nil
+	st.interrupted = nil
+	// Each failed connection attempt leads here, and must not restart the hold time of a request that waits.
+	if s.next == len(s.queue) && !s.retrying {
+		s.deadline = 0
+	}
 	if st.change != nil {
 		st.change.confirm(s)
 	}

@@ -69,6 +69,22 @@ func TestHoldCoversAPipelineThatIsLargerThanTheBuffer(t *testing.T) {
 	})
 }
 
+// Rule: P-54.
+func TestFailedConnectionsDoNotRestartHoldForAClientWithModes(t *testing.T) {
+	h, s := start(t, master)
+	c := admitted(h, s)
+	s.crash()
+	c.send("CLIENT NO-EVICT ON").outlastHold().expect(ok)
+	s.recoverFromOutage()
+	s.scripted["ROLE"] = "-LOADING Redis is loading the dataset in memory\r\n"
+	c.send("GET a")
+	for range holdTime/sweepTime + 1 {
+		c.advance(sweepTime)
+	}
+	reply, _ := c.poll()
+	require.Contains(t, reply, "command not executed")
+}
+
 // Rule: P-121.
 func TestStateIsAppliedAfterAnOutage(t *testing.T) {
 	h, s := start(t, master)
