@@ -193,7 +193,7 @@ func TestOtherServiceAtAReplicasAddress(t *testing.T) {
 				return
 			}
 			out, _ := w.run("doctor", "--config", s.Conf)
-			require.Contains(t, out, "identity")
+			require.Contains(t, out, "expected certificate names")
 			require.False(t, wiki.hasPassword.Load(), "from doctor")
 			master.Kill()
 			fixture.Logged(t, s.Process, "+sdown master")
@@ -213,7 +213,7 @@ func TestAddressMustStayNamedAfterARestart(t *testing.T) {
 	w := newSharedCA(t)
 	master := w.server("master", "cache.example 127.0.0.1", nil)
 	s := w.sentinel(master.tlsPort)
-	w.remembers(s, `"named":true`)
+	w.remembers(s, `"named":"127.0.0.1"`)
 	master.Kill()
 	wiki := w.otherService(master.tlsPort)
 	require.False(t, w.getsPassword(wiki, 2))
@@ -239,18 +239,23 @@ func TestCertificatesWithoutAddressesFailOver(t *testing.T) {
 	promotes := func(w sharedCA, s *testbed.Sentinel, to namedServer) {
 		fixture.Until(w, namesPatience, func() error { return errors.Join(s.Names("mm", to.tlsAddr()), to.IsMaster()) })
 	}
-	t.Run("the former master returns with a renewed certificate after a restart", func(t *testing.T) {
-		w, a, b, s := start(t)
-		a.Kill()
-		promotes(w, s, b)
-		fixture.Logged(t, s.Process, "+switch-master")
-		s.Kill()
-		w.renew(a, "a.example another.example")
-		require.NoError(t, errors.Join(a.Up(), s.Up()))
-		_, err := s.Do("SENTINEL", "DEBUG", "publish-period", "100", "info-period", "200") // shortens the wait before a demotion
-		require.NoError(t, err)
-		w.follows(a, b)
-	})
+	for _, story := range []string{"a renewed certificate", "no memory"} {
+		t.Run("the former master returns after a restart, with "+story, func(t *testing.T) {
+			w, a, b, s := start(t)
+			a.Kill()
+			promotes(w, s, b)
+			fixture.Logged(t, s.Process, "+switch-master")
+			s.Kill()
+			w.renew(a, "a.example another.example")
+			if story == "no memory" { // as after an upgrade from 0.9.0
+				require.NoError(t, os.Remove(s.Conf+".tls-names"))
+			}
+			require.NoError(t, errors.Join(a.Up(), s.Up()))
+			_, err := s.Do("SENTINEL", "DEBUG", "publish-period", "100", "info-period", "200") // shortens the wait before a demotion
+			require.NoError(t, err)
+			w.follows(a, b)
+		})
+	}
 	for _, story := range []string{"other names", "no memory"} {
 		t.Run("a restart while the master is down, with "+story, func(t *testing.T) {
 			w, a, b, s := start(t)

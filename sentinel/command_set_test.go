@@ -204,7 +204,7 @@ func TestConfigGet(t *testing.T) {
 	r := newRig(t, st)
 	keys, v := pairs(t, r.ask("sentinel", "config", "get", "*"))
 	require.Equal(t, []string{"resolve-hostnames", "announce-hostnames", "tls-verify-hostnames", "announce-ip", "announce-port", "sentinel-user", "sentinel-pass", "loglevel"}, keys)
-	require.Equal(t, map[string]string{"resolve-hostnames": "no", "announce-hostnames": "no", "announce-ip": "1.2.3.4",
+	require.Equal(t, map[string]string{"resolve-hostnames": "no", "announce-hostnames": "no", "tls-verify-hostnames": "auto", "announce-ip": "1.2.3.4",
 		"announce-port": "7", "sentinel-user": "u", "sentinel-pass": "p", "loglevel": "verbose"}, v)
 	keys, _ = pairs(t, r.ask("sentinel", "config", "GET", "LOG*", "announce-?p", "*port", "ANNOUNCE-*"))
 	require.Equal(t, []string{"loglevel", "announce-ip", "announce-port", "announce-hostnames"}, keys)

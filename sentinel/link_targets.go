@@ -68,6 +68,7 @@ func (c *Core) targetOf(i *instance) certname.Target {
 		return t
 	}
 	t.WasListed = m.info.EntryOf(i.addr) != nil
+	t.HasFailedOver = m.configEpoch > 0 && m.shard == nil // a cluster demotes its former masters itself
 	switch {
 	// A failover that this Sentinel has missed may have promoted it.
 	case m.role == replication.Replica && (replication.Reported{Host: m.info.MasterHost, Port: m.info.MasterPort}).Is(i.addr):
@@ -116,7 +117,7 @@ func (c *Core) reportIdentityMismatch(cn *conn, end connerr.End) bool {
 	}
 	if l.openProblems.Begin(c.now.Mono, problems.Connect, connerr.TLSWord) {
 		c.event(event.TLSIdentityMismatch, i, " #"+problems.PrintableReason(why)+
-			". If this is the right server, reissue its certificate with that name, or set tls-expected-peer-name to a name that every instance carries.")
+			". If this is the right server, "+certname.Remedy+".")
 	}
 	return true
 }

@@ -40,8 +40,7 @@ func (s *supervisor) logBusSettings(config *serverConfig) {
 		}
 	}
 	if config.isNode() && config.busTLS().RejectsResumingClients() {
-		s.Log.Warn("except on Redis 8.12 or later, this node rejects clients that resume a TLS session, to protect its cluster bus; " +
-			"turn session resumption off in the clients, or remove tls-auth-clients-user")
+		s.Log.Warn(cluster.ResumptionWarning)
 	}
 }
 

@@ -25,7 +25,10 @@ func (d *deployment) namesLine(hosts ...string) []byte {
 		names = append(names, certname.CommentedMembers(line)...)
 	}
 	// apply has never seen the certificates that another tool delivers, so any names may be in use.
-	isDelivered := shared.DeliversCertificates() && path.Base(shared.Option("server.conf", "tls-cert-file ")) == "tls.crt"
+	isOurs := func(file string) bool {
+		return shared.Option(file, "tls-cert-file ") == path.Join(ConfigRoot, d.Name, "tls.crt")
+	}
+	isDelivered := shared.DeliversCertificates() && isOurs("sentinel.conf") && isOurs("server.conf")
 	if len(names) == 0 && !isDelivered {
 		return nil
 	}

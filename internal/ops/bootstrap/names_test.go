@@ -20,7 +20,7 @@ func TestDerivedFilesVerifyNames(t *testing.T) {
 		{"sentinel.conf", `tls-expected-peer-name "x.test y.test"`, "x.test y.test cache.test"},
 		{"sentinel.conf", "sentinel tls-verify-hostnames no", ""},
 		{"sentinel.conf", "tls-cert-file /etc/other/cert.pem", ""},
-		{"server.conf", "tls-cert-file /etc/other/cert.pem", ""},
+		{"server.conf", "tls-cert-file /etc/other/tls.crt", ""},
 		{"sentinel.conf", "tls-cert-file /etc/other/cert.pem\n#gosentinel verify-names x.test", "x.test cache.test"},
 	} {
 		root, group := t.TempDir(), testGroup

@@ -118,6 +118,9 @@ func (d *Directory) ConnectionSteps() string { return d.instructions("connect") 
 // HostChangeSteps tells the user what the application hosts need after hosts were added or removed.
 func (d *Directory) HostChangeSteps() string { return d.instructions("hosts-changed") }
 
+// EndpointChangeSteps is HostChangeSteps for a new endpoint, which is among the names that proxies verify.
+func (d *Directory) EndpointChangeSteps() string { return d.instructions("endpoint-changed") }
+
 func (d *deployment) instructions(name string) string {
 	v := d.view()
 	v.ProxyObstacle, v.HasHAProxy = d.proxyObstacle(), d.stored[clientsDir]["haproxy.cfg"] != nil

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"gosentinel/internal/ops/hostplan"
+	"gosentinel/internal/rules/cluster"
 )
 
 // Warnings makes the secrets private, and describes those that are still exposed, probably mistyped or due to expire.
@@ -23,6 +24,10 @@ func (d *Directory) Warnings() (warnings []string) {
 	if !d.fitsDotNet() {
 		warnings = append(warnings, "a connection string of StackExchange.Redis cannot hold the password of app, which has a comma, an outer space or invalid UTF-8; "+
 			"to get "+localPath(d.root, clientsDir, appDotNet)+", run "+d.ApplyCommand("--rotate app"))
+	}
+	server := d.suppliedFiles()["server.conf"]
+	if cluster.ReadBusTLS(func(name string) string { return lastValue(server, name) }).RejectsResumingClients() {
+		warnings = append(warnings, cluster.ResumptionWarning)
 	}
 	expiry := d.expiryWarning()
 	if expiry != "" {

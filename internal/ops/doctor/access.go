@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"gosentinel/internal/base/plural"
+	"gosentinel/internal/wire/certname"
 )
 
 // rejoinAuth looks at each pair, since any instance can become the master of any other.
@@ -179,9 +180,7 @@ func (l *look) tlsMismatch() {
 		}
 		seen[address] = true
 		if evidence := l.tlsBlocked(address); evidence != nil {
-			l.find(Error, address, "this "+kind+" is running, but a TLS mismatch keeps Sentinels from connecting to it", steps(
-				note("with `tls-replication yes`, Sentinels use TLS for every server and peer; with `no`, for none. This node must announce the matching port (tls-port or port)"),
-				note("each side's tls-ca-cert-file must accept the other's certificate. Edit the configuration file of the side that differs, and restart it")), evidence...)
+			l.find(Error, address, "this "+kind+" is running, but a TLS mismatch keeps Sentinels from connecting to it", tlsRemedy(evidence), evidence...)
 			l.addConsequences(address)
 		} else if strings.Contains(mismatch, "expired") {
 			l.skip(address, "doctor's own connection failed ("+mismatch+")")
@@ -195,6 +194,17 @@ func (l *look) tlsMismatch() {
 	for i := range l.Instances {
 		judge(l.Instances[i].Address, "instance", l.Instances[i].Mismatch)
 	}
+}
+
+func tlsRemedy(evidence []string) script {
+	if strings.Contains(strings.Join(evidence, "\n"), certname.MismatchPrefix) {
+		return steps(
+			note("if this is the right server, "+certname.Remedy),
+			note("if all its names have changed on purpose, run `SENTINEL CONFIG SET tls-verify-hostnames no` on each Sentinel, and set it to `auto` once this finding is gone"))
+	}
+	return steps(
+		note("with `tls-replication yes`, Sentinels use TLS for every server and peer; with `no`, for none. This node must announce the matching port (tls-port or port)"),
+		note("each side's tls-ca-cert-file must accept the other's certificate. Edit the configuration file of the side that differs, and restart it"))
 }
 
 func (l *look) openSentinel() {

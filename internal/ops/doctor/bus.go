@@ -1,6 +1,8 @@
 package doctor
 
 import (
+	"slices"
+
 	"gosentinel/internal/rules/cluster"
 	"gosentinel/replication"
 )
@@ -20,7 +22,9 @@ func (l *look) clusterBus() {
 			}
 			bus, version := cluster.ReadBusTLS(func(name string) string { return i.Config[name] }), replication.VersionOf(i.Info)
 			if bus.IsOpen(version) {
-				fix = steps(fix, l.closeBus(i, bus))
+				if step := l.closeBus(i, bus); !slices.Equal(step, fix) { // all supervised nodes have the same remedy
+					fix = steps(fix, step)
+				}
 				evidence = append(evidence, quote(i.Address, "CONFIG GET", "tls-auth-clients "+i.Config["tls-auth-clients"]+", tls-session-caching yes, on "+version.String()))
 			}
 		}

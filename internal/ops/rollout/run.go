@@ -148,6 +148,9 @@ func (r *run) clientSteps() string {
 	if addsHost || len(r.dir.Removed()) > 0 {
 		return r.dir.HostChangeSteps()
 	}
+	if r.changesEndpoint() && !r.dir.NoTLS {
+		return r.dir.EndpointChangeSteps()
+	}
 	return ""
 }
 

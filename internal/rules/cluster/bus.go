@@ -50,6 +50,10 @@ func (b BusTLS) RequiredSettings() []Setting {
 	return []Setting{noCache}
 }
 
+// ResumptionWarning tells the operator about RejectsResumingClients.
+const ResumptionWarning = "except on Redis 8.12 or later, a node with tls-auth-clients optional and tls-auth-clients-user rejects clients that resume " +
+	"a TLS session, to protect its cluster bus; turn session resumption off in the clients, or remove tls-auth-clients-user"
+
 // RejectsResumingClients reports whether RequiredSettings make the client port reject session tickets too,
 // on a server that shares its sessions. That port must keep asking for the certificates that log users in.
 func (b BusTLS) RejectsResumingClients() bool {

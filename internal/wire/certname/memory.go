@@ -3,6 +3,7 @@ package certname
 import (
 	"errors"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -36,6 +37,8 @@ type Target struct {
 	Standing Standing
 	// WasListed says that the master's last reply lists the address. It matters with MasterAway.
 	WasListed bool
+	// HasFailedOver says that the group has had another master, which must be demoted when it returns.
+	HasFailedOver bool
 	// AliveAt is a time at or after which a Listed replica has acknowledged the master's stream.
 	AliveAt time.Duration
 }
@@ -47,9 +50,17 @@ func (t Target) hosts() []string {
 	return append(slices.Clip(t.Hosts), t.IP)
 }
 
+func (k Key) host() string {
+	host, _, _ := strings.CutLast(k.Address, ":")
+	return strings.Trim(host, "[]")
+}
+
+// mayBeFormerMaster applies to an address of which nothing is remembered, as after an upgrade.
+func (t Target) mayBeFormerMaster() bool { return t.HasFailedOver && t.Standing == Unlisted }
+
 // Record is what is remembered of an address.
 type Record struct {
-	Named    bool     `json:"named,omitzero"`    // its certificate has named it
+	Named    string   `json:"named,omitzero"`    // the host or IP by which its certificate has named it
 	Listed   bool     `json:"listed,omitzero"`   // it was the master or a connected replica when the master last replied
 	Vouched  bool     `json:"vouched,omitzero"`  // it has been the master, or is a peer
 	Identity []string `json:"identity,omitzero"` // the names of the certificate with which it last accepted the login
@@ -81,10 +92,11 @@ func (m Memory) Judge(now time.Duration, p Policy, c Certificate, t Target) erro
 	case m.recognizes(t.Group, c):
 		return nil
 	// This address has had a better proof, and a listing or the role of master can be outdated.
-	case record.Named:
+	// A host name that has only led to this IP counts while it is dialled as the master's; another host can get the IP.
+	case record.Named != "" && (record.Named == t.host() || t.Standing == Vouched && slices.Contains(t.hosts(), record.Named)):
 		return mismatch(t.Hosts, ", which the previous one did")
 	// A master that failed before its certificate was ever seen must still be demoted when it returns.
-	case t.Standing == Vouched, record.Vouched && record.Identity == nil:
+	case t.Standing == Vouched, record.Vouched && record.Identity == nil, !isRemembered && t.mayBeFormerMaster():
 		return nil
 	case t.Standing == MasterPending:
 		return ErrUndecided
@@ -138,7 +150,11 @@ func (m Memory) put(k Key, record Record) {
 // Learn records that the holder of c has accepted the login, and reports whether that is new.
 func (m Memory) Learn(c Certificate, t Target) (changed bool) {
 	old := m[t.Group][t.Address]
-	record := Record{Named: old.Named || c.namesAny(t.hosts()), Listed: old.Listed, Vouched: old.Vouched, Identity: c.identity()}
+	record := Record{Named: old.Named, Listed: old.Listed, Vouched: old.Vouched, Identity: c.identity()}
+	hosts := append([]string{t.host()}, t.hosts()...)
+	if k := slices.IndexFunc(hosts, c.Names); k >= 0 && old.Named != t.host() {
+		record.Named = hosts[k]
+	}
 	m.put(t.Key, record)
 	return record.Named != old.Named || !slices.Equal(record.Identity, old.Identity)
 }
@@ -146,7 +162,7 @@ func (m Memory) Learn(c Certificate, t Target) (changed bool) {
 // Observe records what a master that replies says about an address, and reports whether that is new.
 func (m Memory) Observe(t Target) (changed bool) {
 	record, isRemembered := m[t.Group][t.Address]
-	isListed, wasVouched := t.Standing != Unlisted, record.Vouched || t.Standing == Vouched
+	isListed, wasVouched := t.Standing != Unlisted, record.Vouched || t.Standing == Vouched || !isRemembered && t.mayBeFormerMaster()
 	if t.Standing == MasterPending || t.Standing == MasterAway || isRemembered && record.Listed == isListed && record.Vouched == wasVouched {
 		return false
 	}

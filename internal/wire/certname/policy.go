@@ -56,6 +56,9 @@ func (p Policy) check(c Certificate, t Target) error {
 // MismatchPrefix begins the text of every Mismatch.
 const MismatchPrefix = "TLS identity mismatch: "
 
+// Remedy is the operator's next step after a Mismatch.
+const Remedy = "reissue its certificate with that name, or set tls-expected-peer-name to a name that every instance carries"
+
 // Mismatch is the refusal of a certificate because of its names.
 type Mismatch string
 

@@ -97,7 +97,7 @@ func Advice(fault status.ConnectionFault, isPeer bool) string {
 	case status.FaultLocal:
 		return "check the Sentinel's file descriptor limit, memory and bind-source-addr"
 	case status.FaultTLS:
-		return "compare the Sentinel's tls-replication setting and CA certificates with that port"
+		return "compare the Sentinel's tls-replication setting, CA certificates and expected certificate names with that port"
 	case status.FaultClosed:
 		return "check that the port belongs to this server, and read its log"
 	case status.FaultProtected:
