@@ -36,11 +36,7 @@ func (c *Core) confirmHello(m *master, p *peer, announced replication.Addr) (_ r
 func (m *master) switchTo(addr replication.Addr, info *replication.Info) hello.Switch {
 	s := hello.Switch{Announced: info, Replaced: &m.info, ReplacedFollows: m.role == replication.Replica && m.reportsToFollow(addr)}
 	for _, r := range m.replicas {
-		if r.sdown || r.infoAt == never || r.role != replication.Replica {
-			continue
-		}
-		s.ReplicaFollows = s.ReplicaFollows || r.reportsToFollow(addr)
-		if r.reportsToFollow(m.addr) {
+		if !r.sdown && r.infoAt != never && r.role == replication.Replica && r.reportsToFollow(m.addr) {
 			s.Remaining = append(s.Remaining, &r.info)
 		}
 	}

@@ -12,8 +12,8 @@ type Switch struct {
 	Replaced  *replication.Info // the last one, which is empty if the master has never replied
 	// Remaining are the responding replicas that still follow the replaced master.
 	Remaining []*replication.Info
-	// ReplacedFollows and ReplicaFollows say who replicates from the announced server.
-	ReplacedFollows, ReplicaFollows bool
+	// ReplacedFollows says that the replaced master replicates from the announced server.
+	ReplacedFollows bool
 }
 
 // IsConfirmed reports whether a failover has made the announced server the master.
@@ -37,11 +37,15 @@ func (s Switch) IsConfirmed() bool {
 	// A Sentinel that has started after the failover knows no history that the switch could contradict.
 	case replaced.ReplID == "":
 		return true
-	// A former master that was never demoted still has the replication ID that its successor left behind. It
-	// lacks all writes since.
-	case announced.ReplID == replaced.ReplID2:
+	// It was promoted from the master.
+	case announced.ReplID2 == replaced.ReplID:
+		return true
+	// A former master that was never demoted has the replication ID that its successor left behind, or has
+	// continued from it in a restart. It lacks all writes since.
+	case announced.ReplID == replaced.ReplID2, announced.ReplID2 == replaced.ReplID2:
 		return false
 	}
-	// A restart gives a former master a new ID too, so the switch needs evidence of a promotion.
-	return announced.ReplID2 == replaced.ReplID || s.ReplicaFollows
+	// After several failovers, its history begins beyond the end of the master's. Its replicas prove nothing,
+	// because they may have missed a failover with it.
+	return announced.SecondOffset > replaced.MasterOffset
 }
