@@ -181,7 +181,8 @@ func TestOtherServiceAtAReplicasAddress(t *testing.T) {
 			w := newSharedCA(t)
 			master, port, proxy := w.server("master", "cache.example 127.0.0.1", nil), w.port(), "127.0.0.1:"+w.port()
 			wiki := w.otherService(port)
-			s := w.sentinel(master.tlsPort, line, "sentinel known-replica mm 127.0.0.1 "+port, "#gosentinel proxy app master mm", "#gosentinel proxy app listen "+proxy)
+			s := w.sentinel(master.tlsPort, line, "sentinel config-epoch mm 1", "sentinel current-epoch 1", "sentinel known-replica mm 127.0.0.1 "+port,
+				"#gosentinel proxy app master mm", "#gosentinel proxy app listen "+proxy)
 			fixture.Until(t, namesPatience, func() error { _, err := testbed.Do(proxy, watchSecret, "SET", "k", "v"); return err })
 			if strings.HasSuffix(line, " no") {
 				require.True(t, w.getsPassword(wiki, 4))
@@ -239,23 +240,18 @@ func TestCertificatesWithoutAddressesFailOver(t *testing.T) {
 	promotes := func(w sharedCA, s *testbed.Sentinel, to namedServer) {
 		fixture.Until(w, namesPatience, func() error { return errors.Join(s.Names("mm", to.tlsAddr()), to.IsMaster()) })
 	}
-	for _, story := range []string{"a renewed certificate", "no memory"} {
-		t.Run("the former master returns after a restart, with "+story, func(t *testing.T) {
-			w, a, b, s := start(t)
-			a.Kill()
-			promotes(w, s, b)
-			fixture.Logged(t, s.Process, "+switch-master")
-			s.Kill()
-			w.renew(a, "a.example another.example")
-			if story == "no memory" { // as after an upgrade from 0.9.0
-				require.NoError(t, os.Remove(s.Conf+".tls-names"))
-			}
-			require.NoError(t, errors.Join(a.Up(), s.Up()))
-			_, err := s.Do("SENTINEL", "DEBUG", "publish-period", "100", "info-period", "200") // shortens the wait before a demotion
-			require.NoError(t, err)
-			w.follows(a, b)
-		})
-	}
+	t.Run("the former master returns with a renewed certificate after a restart", func(t *testing.T) {
+		w, a, b, s := start(t)
+		a.Kill()
+		promotes(w, s, b)
+		fixture.Logged(t, s.Process, "+switch-master")
+		s.Kill()
+		w.renew(a, "a.example another.example")
+		require.NoError(t, errors.Join(a.Up(), s.Up()))
+		_, err := s.Do("SENTINEL", "DEBUG", "publish-period", "100", "info-period", "200") // shortens the wait before a demotion
+		require.NoError(t, err)
+		w.follows(a, b)
+	})
 	for _, story := range []string{"other names", "no memory"} {
 		t.Run("a restart while the master is down, with "+story, func(t *testing.T) {
 			w, a, b, s := start(t)

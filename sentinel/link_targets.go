@@ -68,7 +68,6 @@ func (c *Core) targetOf(i *instance) certname.Target {
 		return t
 	}
 	t.WasListed = m.info.EntryOf(i.addr) != nil
-	t.HasFailedOver = m.configEpoch > 0 && m.shard == nil // a cluster demotes its former masters itself
 	switch {
 	// A failover that this Sentinel has missed may have promoted it.
 	case m.role == replication.Replica && (replication.Reported{Host: m.info.MasterHost, Port: m.info.MasterPort}).Is(i.addr):

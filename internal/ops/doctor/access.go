@@ -198,9 +198,7 @@ func (l *look) tlsMismatch() {
 
 func tlsRemedy(evidence []string) script {
 	if strings.Contains(strings.Join(evidence, "\n"), certname.MismatchPrefix) {
-		return steps(
-			note("if this is the right server, "+certname.Remedy),
-			note("if all its names have changed on purpose, run `SENTINEL CONFIG SET tls-verify-hostnames no` on each Sentinel, and set it to `auto` once this finding is gone"))
+		return note("if this is the right server, " + certname.Remedy)
 	}
 	return steps(
 		note("with `tls-replication yes`, Sentinels use TLS for every server and peer; with `no`, for none. This node must announce the matching port (tls-port or port)"),

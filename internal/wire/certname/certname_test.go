@@ -153,28 +153,16 @@ func TestRenamedCertificateNeedsANewerAcknowledgement(t *testing.T) {
 }
 
 // Rule: B-126.
-func TestAddressWithoutARecordMayBeAFormerMaster(t *testing.T) {
-	m, unseen, replica := Memory{}, target("10.0.0.2", Unlisted), target("10.0.0.3", Listed)
-	unseen.HasFailedOver, replica.HasFailedOver = true, true
-	require.NoError(t, m.Judge(0, Policy{}, certificate("b"), unseen))
-	m.Observe(unseen)
-	require.NoError(t, m.Judge(0, Policy{}, certificate("b"), unseen))
-	m.Learn(certificate("b"), unseen)
-	require.Error(t, m.Judge(0, Policy{}, certificate("wiki"), unseen))
-
-	m.Observe(replica)
-	replica.Standing = Unlisted
-	m.Observe(replica)
-	require.Error(t, m.Judge(0, Policy{}, certificate("wiki"), replica), "it was seen as a replica")
-}
-
-// Rule: B-126.
 func TestHostNameDoesNotClaimItsIP(t *testing.T) {
 	m, server := Memory{}, target("10.0.0.2", Vouched)
 	server.Hosts, server.IP = []string{"db1.example"}, "10.0.0.2"
+	m.Learn(certificate("db1.example"), server)
+	server = target("10.0.0.2", Vouched) // after a restart
 	m.Learn(certificate("db1.example"), server)
 	require.ErrorContains(t, m.Judge(0, Policy{}, certificate("wiki"), server), "which the previous one did")
 
 	server.Standing, server.AliveAt = Listed, time.Second
 	require.NoError(t, m.Judge(0, Policy{}, certificate("db4.example"), server), "a new host has the IP, and replicates")
+	m.Learn(certificate("db4.example"), server)
+	require.NoError(t, m.Judge(0, Policy{}, certificate("renamed"), target("10.0.0.2", Vouched)), "the old name no longer applies")
 }

@@ -37,8 +37,6 @@ type Target struct {
 	Standing Standing
 	// WasListed says that the master's last reply lists the address. It matters with MasterAway.
 	WasListed bool
-	// HasFailedOver says that the group has had another master, which must be demoted when it returns.
-	HasFailedOver bool
 	// AliveAt is a time at or after which a Listed replica has acknowledged the master's stream.
 	AliveAt time.Duration
 }
@@ -54,9 +52,6 @@ func (k Key) host() string {
 	host, _, _ := strings.CutLast(k.Address, ":")
 	return strings.Trim(host, "[]")
 }
-
-// mayBeFormerMaster applies to an address of which nothing is remembered, as after an upgrade.
-func (t Target) mayBeFormerMaster() bool { return t.HasFailedOver && t.Standing == Unlisted }
 
 // Record is what is remembered of an address.
 type Record struct {
@@ -92,11 +87,11 @@ func (m Memory) Judge(now time.Duration, p Policy, c Certificate, t Target) erro
 	case m.recognizes(t.Group, c):
 		return nil
 	// This address has had a better proof, and a listing or the role of master can be outdated.
-	// A host name that has only led to this IP counts while it is dialled as the master's; another host can get the IP.
-	case record.Named != "" && (record.Named == t.host() || t.Standing == Vouched && slices.Contains(t.hosts(), record.Named)):
+	// A host name that has only led to this IP does not keep out a replica, because a new host can get the IP.
+	case record.Named != "" && (record.Named == t.host() || t.Standing == Vouched):
 		return mismatch(t.Hosts, ", which the previous one did")
 	// A master that failed before its certificate was ever seen must still be demoted when it returns.
-	case t.Standing == Vouched, record.Vouched && record.Identity == nil, !isRemembered && t.mayBeFormerMaster():
+	case t.Standing == Vouched, record.Vouched && record.Identity == nil:
 		return nil
 	case t.Standing == MasterPending:
 		return ErrUndecided
@@ -150,9 +145,12 @@ func (m Memory) put(k Key, record Record) {
 // Learn records that the holder of c has accepted the login, and reports whether that is new.
 func (m Memory) Learn(c Certificate, t Target) (changed bool) {
 	old := m[t.Group][t.Address]
-	record := Record{Named: old.Named, Listed: old.Listed, Vouched: old.Vouched, Identity: c.identity()}
-	hosts := append([]string{t.host()}, t.hosts()...)
-	if k := slices.IndexFunc(hosts, c.Names); k >= 0 && old.Named != t.host() {
+	record := Record{Listed: old.Listed, Vouched: old.Vouched, Identity: c.identity()}
+	// The earlier name is among them, because a restarted Sentinel may know only the IP.
+	hosts := slices.Concat([]string{t.host()}, t.hosts(), strings.Fields(old.Named))
+	if k := slices.IndexFunc(hosts, c.Names); old.Named == t.host() {
+		record.Named = old.Named
+	} else if k >= 0 {
 		record.Named = hosts[k]
 	}
 	m.put(t.Key, record)
@@ -162,7 +160,7 @@ func (m Memory) Learn(c Certificate, t Target) (changed bool) {
 // Observe records what a master that replies says about an address, and reports whether that is new.
 func (m Memory) Observe(t Target) (changed bool) {
 	record, isRemembered := m[t.Group][t.Address]
-	isListed, wasVouched := t.Standing != Unlisted, record.Vouched || t.Standing == Vouched || !isRemembered && t.mayBeFormerMaster()
+	isListed, wasVouched := t.Standing != Unlisted, record.Vouched || t.Standing == Vouched
 	if t.Standing == MasterPending || t.Standing == MasterAway || isRemembered && record.Listed == isListed && record.Vouched == wasVouched {
 		return false
 	}
