@@ -81,7 +81,7 @@ func (c *Core) awaitCatchUp(m *master) bool {
 		return true
 	case gone != refusal.NoExcuse && f.manualOptions.to.Port == 0 && c.anyCaughtUp(m):
 		c.logLine(event.LevelNotice, m.shortfall(r).Skipped(r.describe(c)))
-		r.tried = true // excludes r, which the operator has not named, in favor of a replica that has caught up
+		r.tried, r.isPassedOver = true, true // excludes r, which the operator has not named, in favor of a replica that has caught up
 		return c.awaitCatchUp(m)
 	case gone != refusal.NoExcuse:
 		w.Excuse = gone // r is promoted anyway, with a warning from logShortfall

@@ -15,6 +15,7 @@ type replicaAttempt struct {
 	sentAt               time.Duration // when it was pointed to the promoted replica
 	awaitsRepoint        bool          // it did not follow the new master yet at the switch (E-56)
 	tried                bool          // its promotion was tried in this failover and failed (E-53)
+	isPassedOver         bool          // it counts as tried only because another replica has caught up (G-28)
 	unconfirmedPromotion bool          // it was sent a promotion that has not been announced (E-53, E-54)
 }
 
@@ -33,7 +34,7 @@ func (c *Core) clearAttempt(m *master) {
 // Rule: B-702, B-704.
 func (c *Core) endAttempt(m *master) {
 	for _, r := range m.replicas {
-		r.promoted, r.tried = false, false
+		r.promoted, r.tried, r.isPassedOver = false, false, false
 		r.reconf = reconfNone
 		c.touch(&r.instance)
 	}

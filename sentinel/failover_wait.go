@@ -168,6 +168,12 @@ func (c *Core) abandonPromotion(m *master, why string) {
 	invariant.That(r != nil && r.promoted, "E-53", "abandoning a replica of %s that was not selected", m.name)
 	c.logLine(event.LevelWarning, fmt.Sprintf("Promotion of %s aborted: %s", r.describe(c), why))
 	r.tried = m.failover.promotionWasSent
+	// A replica that gave way to r may now be the best one.
+	for _, other := range m.replicas {
+		if other.isPassedOver {
+			other.tried, other.isPassedOver = false, false
+		}
+	}
 	c.selectAgain(m)
 }
 
