@@ -92,6 +92,9 @@ func TestBackOff(t *testing.T) {
 	require.Equal(t, slot/2+2*slot, tm.BackOff(3, slot, false, most))
 	require.Equal(t, slot/2+time.Second, tm.BackOff(40, slot, false, most))
 	require.Equal(t, slot/2+tm.Lease(0)/2, tm.BackOff(1, slot, true, most))
+	least := func(time.Duration) time.Duration { return 0 }
+	require.Equal(t, slot, tm.BackOff(2, slot, false, least))
+	require.Equal(t, slot/2+4*slot, tm.BackOff(5, slot, false, least), "half of the pause is random")
 }
 
 // Rule: E-30, E-32.

@@ -159,10 +159,14 @@ func ForceAfter(r time.Duration) time.Duration { return min(forceMax, forceBase+
 //
 // Rule: E-37.
 func (t Timing) BackOff(lost int, slot time.Duration, held bool, random func(time.Duration) time.Duration) time.Duration {
-	pause := random(slot / 2)
+	var growth time.Duration
 	if lost >= 2 {
-		pause += min(backOffMax, slot<<min(lost-2, 10))
+		growth = min(backOffMax, slot<<min(lost-2, 10))
 	}
+	// Two candidates can disagree on their order and take the same rank. Only the random part separates
+	// them, so it grows too, until it exceeds their latency.
+	spread := max(slot, growth) / 2
+	pause := growth + slot/2 - spread + random(spread)
 	if held {
 		pause += t.Lease(0) / 2
 	}
