@@ -112,6 +112,7 @@ func expireAndRenew(t *testing.T, s *site.Site) {
 		require.NoError(t, err)
 		peer.Write(file, string(text))
 	}
+	peer.ReissueCertificate(root) // init knows the host by another address
 	awaitSuccess(s, "status", "--sentinel", peer.SentinelAddr)
 }
 

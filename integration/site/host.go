@@ -61,8 +61,8 @@ func (h *Host) Append(file string, lines ...string) {
 // Password returns a user's current password.
 func (h *Host) Password(user string) string { return strings.Fields(h.Read(user + ".pass"))[0] }
 
-// reissueCertificate adds the host's real IP to its certificate.
-func (h *Host) reissueCertificate(root string) {
+// ReissueCertificate adds the host's real IP to its certificate.
+func (h *Host) ReissueCertificate(root string) {
 	t := h.site.t
 	ca, err := tls.LoadX509KeyPair(h.Path("ca.crt"), filepath.Join(root, "private", "ca.key"))
 	require.NoError(t, err)

@@ -109,7 +109,7 @@ func Generate(t testing.TB, bed *testbed.Bed, o Options) *Site {
 		}, listeners, addresses)...)
 		h.relocate(relocate, "sentinel.conf", "profile")
 		if !o.NoTLS {
-			h.reissueCertificate(root)
+			h.ReissueCertificate(root)
 		}
 		if isWitness(k) {
 			s.Witness = h
