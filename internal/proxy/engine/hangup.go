@@ -71,7 +71,7 @@ func (s *session) forwardEndOfInput() {
 // endBlocked ends the session of a client that has hung up, at a command that has no result yet.
 // The commands behind it are not executed.
 func (s *session) endBlocked(r *request) {
-	r.finish = nil
+	r.finish, r.endsSession = nil, true
 	r.complete("")
 	s.ending = true
 	s.worker.wake(s)

@@ -114,3 +114,19 @@ func TestWriteOfAClosedClientWaitsForItsModes(t *testing.T) {
 	first.expect("SET b 1").reply(ok)
 	c.expect(ok, ok, closed)
 }
+
+// Rule: P-45, P-73.
+func TestNoReplyFollowsACommandThatEndsWithoutOne(t *testing.T) {
+	h, first, second := startCluster(t)
+	c := h.connect()
+	c.send("CLIENT NO-EVICT ON").expect(ok)
+	c.roundTrip(first, "GET b")
+	c.send("EVAL x 1 b", "MGET b a", "GET d").closeWrite()
+	first.expect("EVAL x 1 b")
+	first.expect("MGET b")
+	second.expect("MGET a").reply(array(bulk("1")))
+	second.expect("GET d").reply(bulk("2"))
+	h.advance(sweepTime)
+	first.disconnect()
+	c.expect(closed)
+}

@@ -46,6 +46,10 @@ func (s *session) release() (finished bool) {
 			}
 		}
 		r := s.queue[s.head]
+		if r.endsSession {
+			s.closeAfterFlush()
+			break
+		}
 		partial := r.state == inFlight && r.streamable()
 		if r.state != done && !partial || !s.leaseCovers(r) || !s.barrierCovers(r) {
 			break

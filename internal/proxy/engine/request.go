@@ -92,6 +92,8 @@ type request struct {
 	declined  bool          // that reply says that no server could take the request
 	sharesRaw bool          // raw belongs to a later request of its group
 	charged   int           // bytes counted in session.buffered
+
+	endsSession bool // it has no reply, so the client would take a later one for it
 }
 
 func (w *worker) newRequest() *request {
