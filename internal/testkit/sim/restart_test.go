@@ -101,7 +101,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		seeds, results = append(seeds, seed), append(results, played)
 	}
 	requireExemptions(t, seeds, results, map[string]int{
-		"bounded-wait": 1, "diverged": 1, "lease-forced": 1, "may-be-restore": 1,
+		"bounded-wait": 1, "diverged": 1, "late-info": 1, "lease-forced": 1, "may-be-restore": 1,
 		"no-keys": 1, "no-majority": 3, "replaced-master": 2, "replication-lag": 1, "restarted-and-failed": 1, "resync-pending": 1, "too-soon": 3,
 		"undiscovered": 1, "undiscovered-cycle": 1, "unknown-history": 1,
 	})
