@@ -7,6 +7,7 @@ mount -t tmpfs none "$1"
 mkdir "$1/upper" "$1/work" "$root"
 mount -t overlay overlay -o "lowerdir=/,upperdir=$1/upper,workdir=$1/work" "$root"
 mount --bind /dev "$root/dev"
+mount -t tmpfs none "$root/tmp" # the files of other programs must not affect the test
 rm -rf "$root/var/lib/dpkg" "$root/packages" "$root"/var/lib/apt/lists/*
 mkdir -p "$root/var/lib/dpkg/info" "$root/var/lib/dpkg/updates" "$root/packages"
 : >"$root/var/lib/dpkg/status"

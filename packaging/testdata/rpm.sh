@@ -7,6 +7,7 @@ mount -t tmpfs none "$1"
 mkdir "$1/upper" "$1/work" "$root"
 mount -t overlay overlay -o "lowerdir=/,upperdir=$1/upper,workdir=$1/work" "$root"
 mount --bind /dev "$root/dev"
+mount -t tmpfs none "$root/tmp" # the files of other programs must not affect the test
 mount -t proc proc "$root/proc"
 rm -rf "$root/run/systemd" "$root/etc/redis/sentinel.conf"
 cp "$2" "$root/main.rpm"
