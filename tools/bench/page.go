@@ -149,7 +149,15 @@ func fillPage(page string, all []result) (string, error) {
 	return page, nil
 }
 
-// publish merges fresh results into the data file in dir and regenerates the page's tables.
+// isOffPage reports whether no table of the page shows a result.
+func isOffPage(r result) bool {
+	return !slices.ContainsFunc(pageTables, func(t pageTable) bool {
+		hasColumn := r.variant == t.ours || slices.ContainsFunc(t.peers, func(p pagePeer) bool { return p.variant == r.variant })
+		return hasColumn && slices.ContainsFunc(t.rows, func(row pageRow) bool { return row.id == r.id })
+	})
+}
+
+// publish merges the fresh results that the page shows into the data file in dir, and regenerates the page's tables.
 func publish(dir string, fresh []result) error {
 	dataPath, pagePath := filepath.Join(dir, dataName), filepath.Join(dir, pageName)
 	var stored []result
@@ -161,7 +169,7 @@ func publish(dir string, fresh []result) error {
 		return fmt.Errorf("%s: %w", dataPath, err)
 	}
 	var out bytes.Buffer
-	if err := writeResults(&out, merge(stored, fresh)); err != nil {
+	if err := writeResults(&out, slices.DeleteFunc(merge(stored, fresh), isOffPage)); err != nil {
 		return err
 	}
 	if err := os.WriteFile(dataPath, out.Bytes(), 0o644); err != nil {

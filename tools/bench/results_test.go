@@ -64,6 +64,9 @@ func TestPageMatchesDataFile(t *testing.T) {
 	want, err := fillPage(string(page), storedResults(t, reference))
 	require.NoError(t, err)
 	require.Equal(t, want, string(page))
+	for _, r := range storedResults(t, reference) {
+		require.False(t, isOffPage(r), "no table shows %s of %s", r.id, r.variant)
+	}
 }
 
 func storedResults(t *testing.T, dir string) []result {
