@@ -13,6 +13,7 @@ import (
 
 	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/rules/cluster"
+	"gosentinel/internal/sys/respio"
 	"gosentinel/internal/wire/reply"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
@@ -222,9 +223,9 @@ func (l *serverLogin) command() []string {
 // asker is a connection on which one question follows the answer to the last.
 type asker struct {
 	conn     net.Conn
-	patience time.Duration // for an answer
-	buf      []byte
-	broken   bool // it is of no use any more
+	patience time.Duration  // for an answer
+	replies  *respio.Reader // nil before the first exchange
+	broken   bool           // it is of no use any more
 }
 
 func (c *asker) do(words ...string) (resp.Value, error) {
@@ -240,23 +241,13 @@ func (c *asker) exchange(requests []byte) (resp.Value, error) {
 	if _, err := c.conn.Write(requests); err != nil {
 		return resp.Value{}, err
 	}
-	for part := make([]byte, 16<<10); ; {
-		v, n, err := resp.Decode(c.buf, resp.ReplyLimits())
-		switch {
-		case errors.Is(err, resp.ErrShort):
-			n, err := c.conn.Read(part)
-			if err != nil {
-				return resp.Value{}, err
-			}
-			c.buf = append(c.buf, part[:n]...)
-			continue
-		case err != nil:
-			return resp.Value{}, err
-		}
-		c.buf, c.broken = c.buf[n:], false
-		if v.Kind == resp.Error {
-			return v, errors.New(v.Str)
-		}
-		return v, nil
+	if c.replies == nil {
+		c.replies = respio.NewReader(c.conn, resp.ReplyLimits())
 	}
+	v, err := c.replies.Next()
+	if err != nil {
+		return v, err
+	}
+	c.broken = false
+	return respio.Check(v)
 }

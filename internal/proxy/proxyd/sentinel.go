@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"gosentinel/internal/sys/respio"
 	"gosentinel/internal/wire/resp"
 )
 
@@ -128,30 +129,30 @@ func (s *sentinel) run(ctx context.Context, tell chan<- heard) {
 func (s *sentinel) read(ctx context.Context, conn net.Conn, tell chan<- heard, replied *bool) error {
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	defer stop()
-	buf, part := make([]byte, 0, 4096), make([]byte, 4096)
+	replies := respio.NewReader(silenceLimit{s, conn}, resp.ReplyLimits())
 	for {
-		if err := s.extendReadDeadline(conn); err != nil {
-			return err
-		}
-		n, err := conn.Read(part)
+		v, err := replies.Next()
 		if err != nil {
 			return err
 		}
-		buf = append(buf, part[:n]...)
-		for len(buf) > 0 {
-			v, n, err := resp.Decode(buf, resp.Limits{})
-			if errors.Is(err, resp.ErrShort) {
-				break
-			}
-			if err != nil {
-				return err
-			}
-			buf, *replied = buf[n:], true
-			if !send(ctx, tell, heard{from: s, value: v, read: true}) {
-				return ctx.Err()
-			}
+		*replied = true
+		if !send(ctx, tell, heard{from: s, value: v, read: true}) {
+			return ctx.Err()
 		}
 	}
+}
+
+// silenceLimit applies the timeout to each read, so that a long reply may take longer.
+type silenceLimit struct {
+	sentinel *sentinel
+	conn     net.Conn
+}
+
+func (l silenceLimit) Read(p []byte) (int, error) {
+	if err := l.sentinel.extendReadDeadline(l.conn); err != nil {
+		return 0, err
+	}
+	return l.conn.Read(p)
 }
 
 func (s *sentinel) extendReadDeadline(conn net.Conn) error {
