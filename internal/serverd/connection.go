@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"gosentinel/internal/sys/respio"
 	"gosentinel/internal/wire/resp"
 )
 
@@ -23,19 +24,7 @@ type controlConnection struct {
 }
 
 // session is one authenticated connection.
-type session struct {
-	net.Conn
-	replies chan resp.Value // closed when the connection ends
-	ended   chan struct{}   // likewise
-}
-
-// errorReply is an error that the server has sent.
-type errorReply string
-
-func (e errorReply) Error() string { return string(e) }
-
-// RedisError lets survey.Code recognize a reply.
-func (errorReply) RedisError() {}
+type session struct{ *respio.Conn }
 
 var errClosed = errors.New("the server has closed the connection")
 
@@ -78,7 +67,7 @@ func (c *controlConnection) exchange(words []string) (resp.Value, error) {
 	// The only sign is that the server replies on a newer connection first.
 	for wait := fastPoll; ; wait = min(2*wait, serverReplyTimeout) {
 		select {
-		case value, isOpen := <-c.current.replies:
+		case value, isOpen := <-c.current.Replies():
 			return replyOrError(value, isOpen)
 		case <-time.After(wait):
 		}
@@ -86,11 +75,11 @@ func (c *controlConnection) exchange(words []string) (resp.Value, error) {
 		if err != nil {
 			continue
 		}
-		if len(c.current.replies) > 0 {
-			_ = newer.Close() // the server was only slow
+		if len(c.current.Replies()) > 0 {
+			newer.Close() // the server was only slow
 			continue
 		}
-		_ = c.current.Close()
+		c.current.Close()
 		c.adopt(newer)
 		c.current.send(words...)
 	}
@@ -98,12 +87,8 @@ func (c *controlConnection) exchange(words []string) (resp.Value, error) {
 
 // connect does nothing if the connection is open.
 func (c *controlConnection) connect() error {
-	if c.current != nil {
-		select {
-		case <-c.current.ended:
-		default:
-			return nil
-		}
+	if c.current != nil && c.current.Err() == nil {
+		return nil
 	}
 	s, err := c.dial()
 	if err != nil {
@@ -117,7 +102,7 @@ func (c *controlConnection) connect() error {
 func (c *controlConnection) adopt(s *session) {
 	c.current = s
 	go func() {
-		<-s.ended
+		<-s.Ended()
 		c.busy <- struct{}{}
 		_ = c.connect() // the next command tries again
 		<-c.busy
@@ -129,8 +114,7 @@ func (c *controlConnection) dial() (*session, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &session{Conn: conn, replies: make(chan resp.Value, 1), ended: make(chan struct{})}
-	go s.readReplies()
+	s := &session{respio.NewConn(conn, resp.ReplyLimits())}
 	s.send("AUTH", localUser, c.password)
 	_, refusal := s.receive()
 	if refusal == nil {
@@ -139,7 +123,7 @@ func (c *controlConnection) dial() (*session, error) {
 	s.send("HELLO", "2", "AUTH", localUser, c.password) // AUTH may be renamed
 	_, err = s.receive()
 	if err != nil {
-		_ = s.Close()
+		s.Close()
 		// The error is not wrapped, because the server has not rejected the caller's command.
 		return nil, errors.New("cannot log in to the server: " + withoutArguments(refusal))
 	}
@@ -147,45 +131,17 @@ func (c *controlConnection) dial() (*session, error) {
 }
 
 func (s *session) send(words ...string) {
-	_, _ = s.Write(resp.AppendCommand(nil, words...)) // receive reports a closed connection
+	_ = s.Send(words) // receive reports a closed connection
 }
 
 func (s *session) receive() (resp.Value, error) {
-	value, isOpen := <-s.replies
+	value, isOpen := <-s.Replies()
 	return replyOrError(value, isOpen)
 }
 
 func replyOrError(value resp.Value, isOpen bool) (resp.Value, error) {
-	switch {
-	case !isOpen:
+	if !isOpen {
 		return resp.Value{}, errClosed
-	case value.Kind == resp.Error:
-		return resp.Value{}, errorReply(value.Str)
 	}
-	return value, nil
-}
-
-func (s *session) readReplies() {
-	defer close(s.replies)
-	defer close(s.ended)
-	defer s.Close()
-	const infoBytes = 8 << 10 // room for a usual reply to INFO
-	chunk := make([]byte, infoBytes)
-	var received []byte
-	for {
-		n, err := s.Read(chunk)
-		if err != nil {
-			return
-		}
-		received = append(received, chunk[:n]...)
-		value, _, err := resp.Decode(received, resp.ReplyLimits())
-		if errors.Is(err, resp.ErrShort) {
-			continue
-		}
-		if err != nil {
-			return
-		}
-		received = nil // only one command is in flight
-		s.replies <- value
-	}
+	return respio.Check(value)
 }

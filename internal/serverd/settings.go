@@ -108,10 +108,6 @@ func (c *serverConfig) withTrialServer(ctx context.Context, user *syscall.Creden
 	defer client.Close()
 	ask := func(words ...string) (any, error) { return client.Ask(ctx, socket, words...) }
 	for pause(ctx, fastPoll/5) {
-		// After a failed attempt, the client does not connect again for a second.
-		if modifiedAt(socket).IsZero() {
-			continue
-		}
 		_, err = ask("PING")
 		if err == nil {
 			use(ask)

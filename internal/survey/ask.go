@@ -7,15 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
-	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-	"github.com/redis/go-redis/v9/maintnotifications"
-
 	"gosentinel/internal/sys/redial"
+	"gosentinel/internal/sys/respio"
 	"gosentinel/internal/sys/tlsconf"
 )
 
@@ -60,15 +57,28 @@ type Asker struct {
 
 // line is the connection to one node.
 type line struct {
-	// Embedding the client would make each importing package compile wrappers for its 780 methods.
-	client *redis.Client
+	turn chan struct{} // holds a value while a goroutine uses conn
+	conn *connection   // or nil; a write also needs Asker.mu
+	// unreachable is why a slow attempt to connect has failed, until a later one has another outcome.
+	unreachable atomic.Pointer[error]
+	// lifetime ends when the line is closed.
+	lifetime context.Context
+	end      context.CancelFunc
+
 	users  int
 	usedAt time.Time
 }
 
+// close needs Asker.mu.
+func (l *line) close() {
+	l.end()
+	if l.conn != nil {
+		l.conn.Close()
+	}
+}
+
 // New makes an Asker; it connects when it is asked to ask.
 func New(o Options) *Asker {
-	silence()
 	return &Asker{options: o, turns: make(chan struct{}, MaxConnections), lines: map[string]*line{}}
 }
 
@@ -77,7 +87,7 @@ func (a *Asker) Close() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for address, l := range a.lines {
-		_ = l.client.Close()
+		l.close()
 		delete(a.lines, address)
 	}
 }
@@ -107,23 +117,90 @@ func (a *Asker) AskAll(ctx context.Context, address string, commands [][]string)
 	return a.askAll(ctx, address, commands, 0)
 }
 
-// askAll uses the Asker's own reply timeout if timeout is 0.
+// askAll uses the Asker's own reply timeout if timeout is 0. Otherwise, canceling ctx also ends the wait for a reply.
 func (a *Asker) askAll(ctx context.Context, address string, commands [][]string, timeout time.Duration) []Answer {
 	select {
 	case a.turns <- struct{}{}:
 	case <-ctx.Done():
-		return failed(commands, address, ctx.Err())
+		return withAddress(address, failed(len(commands), ctx.Err()))
 	}
 	defer func() { <-a.turns }()
 	l := a.take(address)
 	defer a.release(l)
-	client := l.client
-	if timeout > 0 {
-		client = client.WithTimeout(timeout) // it shares the connection
-		// A canceled context does not end a read.
-		defer context.AfterFunc(ctx, a.Close)()
+	return a.nameMismatch(ctx, address, withAddress(address, a.converse(ctx, l, address, commands, timeout)))
+}
+
+// converse waits for the line's other users, and reconnects if necessary.
+func (a *Asker) converse(ctx context.Context, l *line, address string, commands [][]string, timeout time.Duration) []Answer {
+	if ctx.Err() != nil || len(commands) == 0 {
+		return failed(len(commands), ctx.Err())
 	}
-	return a.nameMismatch(ctx, address, converse(ctx, client, address, commands))
+	select {
+	case l.turn <- struct{}{}:
+	case <-ctx.Done():
+		return failed(len(commands), ctx.Err())
+	}
+	defer func() { <-l.turn }()
+	isNew := !l.conn.isReusable()
+	if isNew {
+		err := a.reconnect(ctx, l, address)
+		if err != nil {
+			return failed(len(commands), err)
+		}
+	}
+	if timeout > 0 {
+		defer context.AfterFunc(ctx, l.conn.Close)()
+	}
+	timeout = cmp.Or(timeout, a.replyTimeout())
+	if isNew {
+		err := l.conn.logIn(ctx, timeout, a.options)
+		if err != nil {
+			return failed(len(commands), err)
+		}
+	}
+	return l.conn.exchange(ctx, timeout, commands)
+}
+
+// reconnect lets an unreachable node delay only the first query, not each one of a series.
+func (a *Asker) reconnect(ctx context.Context, l *line, address string) error {
+	if l.conn != nil {
+		l.conn.Close()
+	}
+	if err := l.unreachable.Load(); err != nil {
+		return *err
+	}
+	started := time.Now()
+	socket, err := a.dial(ctx, address)
+	if err != nil {
+		if ctx.Err() == nil && time.Since(started) >= patience {
+			l.unreachable.Store(&err)
+			go a.probe(l, address)
+		}
+		return err
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if l.lifetime.Err() != nil {
+		_ = socket.Close()
+		return net.ErrClosed
+	}
+	l.conn = newConnection(socket)
+	return nil
+}
+
+// probe dials until an attempt succeeds or fails quickly, or the line is closed.
+func (a *Asker) probe(l *line, address string) {
+	defer l.unreachable.Store(nil)
+	for l.lifetime.Err() == nil {
+		started := time.Now()
+		socket, err := a.dial(l.lifetime, address)
+		if err == nil {
+			_ = socket.Close()
+		}
+		if err == nil || time.Since(started) < patience {
+			return
+		}
+	}
 }
 
 // take gives the line to an address; the caller has a turn, so if there is no
@@ -136,7 +213,8 @@ func (a *Asker) take(address string) *line {
 		if len(a.lines) >= MaxConnections {
 			a.dropIdle()
 		}
-		l = &line{client: a.connect(address)}
+		l = &line{turn: make(chan struct{}, 1)}
+		l.lifetime, l.end = context.WithCancel(context.Background())
 		a.lines[address] = l
 	}
 	l.users++
@@ -159,111 +237,40 @@ func (a *Asker) dropIdle() {
 		}
 	}
 	if oldest != "" {
-		_ = a.lines[oldest].client.Close()
+		a.lines[oldest].close()
 		delete(a.lines, oldest)
 	}
 }
 
-// connect makes a client of one connection, which dials when it is used.
-func (a *Asker) connect(address string) *redis.Client { return redis.NewClient(a.reach(address)) }
-
-// reach says how a node is connected to.
-func (a *Asker) reach(address string) *redis.Options {
-	network := "tcp"
-	if strings.HasPrefix(address, "/") {
-		network = "unix"
-	}
-	dial := a.options.Dial
-	if a.options.Redial != nil && network == "tcp" {
-		dial = func(ctx context.Context, _, address string) (net.Conn, error) {
-			ctx, cancel := context.WithTimeout(ctx, a.dialTimeout())
-			defer cancel()
-			return a.options.Redial.Dial(ctx, address, a.options.TLS)
-		}
-	}
-	return &redis.Options{
-		Network: network, Addr: address, OnConnect: setName, Protocol: 2,
-		Dialer: dial, Username: a.options.User, Password: a.options.Password, TLSConfig: tlsconf.ForAddress(a.options.TLS, address),
-		PoolSize: 1, PipelinePoolSize: -1, PoolTimeout: time.Minute,
-		DialTimeout: a.dialTimeout(), ReadTimeout: cmp.Or(a.options.replyTimeout, patience), WriteTimeout: patience, ContextTimeoutEnabled: true,
-		MaxRetries: -1, DialerRetries: 1, DisableIdentity: true,
-		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
-	}
-}
-
-// setName labels a new connection. The label is only informative, so the connection
-// is still used if the ACL denies CLIENT SETNAME or the command is renamed.
-func setName(ctx context.Context, c *redis.Conn) error {
-	if err := c.ClientSetName(ctx, clientName).Err(); Code(err) == "" {
-		return err
-	}
-	return nil
-}
-
-func converse(ctx context.Context, c *redis.Client, address string, commands [][]string) []Answer {
-	answers := make([]Answer, 0, len(commands))
-	for len(commands) > 0 {
-		now := commands[:min(batch, len(commands))]
-		p := c.Pipeline()
-		sent := make([]*redis.Cmd, len(now))
-		for i, command := range now {
-			words := make([]any, len(command))
-			for j, w := range command {
-				words[j] = w
-			}
-			sent[i] = p.Do(ctx, words...)
-		}
-		_, refused := p.Exec(ctx)
-		if slices.ContainsFunc(sent, func(c *redis.Cmd) bool { return c.Err() != nil }) {
-			refused = nil // each command has its own error; else the connection was not opened
-		}
-		for _, cmd := range sent {
-			value, err := cmd.Result()
-			err = cmp.Or(err, refused)
-			if errors.Is(err, redis.Nil) {
-				err = nil
-			}
-			if err != nil {
-				err = fmt.Errorf("%s: %w", address, plain(err))
-			}
-			answers = append(answers, Answer{value, err})
-		}
-		commands = commands[len(now):]
-		if last := answers[len(answers)-1].Err; last != nil && Code(last) == "" {
-			awaitExpiry(ctx)
-			return append(answers, failed(commands, address, errors.Unwrap(last))...)
-		}
-	}
-	return answers
-}
-
-// awaitExpiry waits until ctx has ended, if its deadline has passed. A socket can notice that
-// deadline before the context does, and the caller would then blame the node for its own timeout.
-func awaitExpiry(ctx context.Context) {
-	deadline, hasDeadline := ctx.Deadline()
-	if hasDeadline && !time.Now().Before(deadline) {
-		<-ctx.Done()
-	}
-}
-
-func failed(commands [][]string, address string, why error) []Answer {
-	answers := make([]Answer, len(commands))
+func failed(n int, why error) []Answer {
+	answers := make([]Answer, n)
 	for i := range answers {
-		answers[i].Err = fmt.Errorf("%s: %w", address, why)
+		answers[i].Err = why
 	}
 	return answers
+}
+
+// withAddress puts the address before each error.
+func withAddress(address string, answers []Answer) []Answer {
+	for i, answer := range answers {
+		if answer.Err != nil {
+			answers[i].Err = errorAt(address, answer.Err)
+		}
+	}
+	return answers
+}
+
+// errorAt names the address once, although an error of the network has it too.
+func errorAt(address string, err error) error {
+	if op, ok := errors.AsType[*net.OpError](err); ok {
+		err = opCause{op}
+	}
+	return fmt.Errorf("%s: %w", address, err)
 }
 
 // Code returns the first word of an error reply, such as NOAUTH, NOPERM, NOQUORUM or ERR. It returns
 // "" for an error that is no reply, such as a failed connection.
-func Code(err error) string {
-	var reply redis.Error
-	if !errors.As(err, &reply) || errors.Is(err, redis.Nil) {
-		return ""
-	}
-	word, _, _ := strings.Cut(reply.Error(), " ")
-	return word
-}
+func Code(err error) string { return respio.Code(err) }
 
 // Reason is the text of an error without the address that Ask puts before it.
 func Reason(err error) string {

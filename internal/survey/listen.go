@@ -4,13 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
-	"sync"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-	"github.com/redis/go-redis/v9/logging"
+	"gosentinel/internal/wire/resp"
 )
 
 // quiet is how long a subscription may be silent before a PING; after another such
@@ -29,44 +26,45 @@ type Event struct {
 // can be missed any more, and hear for each. It returns nil when ctx ends, else why
 // it listens no more.
 func (a *Asker) Listen(ctx context.Context, address string, subscribed func(), hear func(Event)) error {
-	c := a.connect(address)
-	defer func() { _ = c.Close() }()
-	// The client would take the deadline of ctx for its own and fail just before it.
-	within := context.WithoutCancel(ctx)
-	sub := c.PSubscribe(within, "*")
-	defer func() { _ = sub.Close() }()
-	defer context.AfterFunc(ctx, func() { _ = sub.Close() })()
-	for pinged := false; ; {
-		message, err := sub.ReceiveTimeout(within, quiet)
-		switch {
-		case ctx.Err() != nil:
-			return nil
-		case errors.Is(err, os.ErrDeadlineExceeded) && !pinged:
-			if err = sub.Ping(within); err == nil {
-				pinged = true
-				continue
-			}
-		}
-		if err != nil {
-			return fmt.Errorf("%s: %w", address, plain(err))
-		}
-		pinged = false
-		switch message := message.(type) {
-		case *redis.Subscription:
-			subscribed()
-		case *redis.Message:
-			hear(Event{Sentinel: address, At: time.Now(), Name: message.Channel, Payload: message.Payload})
-		}
+	err := a.listen(ctx, address, subscribed, hear)
+	if ctx.Err() != nil {
+		return nil
 	}
+	return errorAt(address, err)
 }
 
-// plain leaves out of an error of the network the address, which is told already.
-func plain(err error) error {
-	if op, ok := errors.AsType[*net.OpError](err); ok {
-		return opCause{op}
+func (a *Asker) listen(ctx context.Context, address string, subscribed func(), hear func(Event)) error {
+	socket, err := a.dial(ctx, address)
+	if err != nil {
+		return err
+	}
+	c := newConnection(socket)
+	defer c.Close()
+	defer context.AfterFunc(ctx, c.Close)()
+	err = c.logIn(ctx, a.replyTimeout(), a.options)
+	if Code(err) != "" {
+		return fmt.Errorf("failed to authenticate: %w", err)
+	}
+	if err != nil {
+		return err
+	}
+	err = c.send(time.Now().Add(patience), []string{"PSUBSCRIBE", "*"})
+	for pinged := false; err == nil; {
+		var v resp.Value
+		v, err = c.receive(time.After(quiet))
+		if errors.Is(err, os.ErrDeadlineExceeded) && !pinged {
+			err, pinged = c.send(time.Now().Add(patience), []string{"PING"}), true
+			continue
+		}
+		pinged = false
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case len(v.Elems) == 3 && v.Elems[0].Str == "psubscribe":
+			subscribed()
+		case len(v.Elems) == 4 && v.Elems[0].Str == "pmessage":
+			hear(Event{Sentinel: address, At: time.Now(), Name: v.Elems[2].Str, Payload: v.Elems[3].Str})
+		}
 	}
 	return err
 }
-
-// silence keeps the client library from writing to stderr what its errors say.
-var silence = sync.OnceFunc(logging.Disable)

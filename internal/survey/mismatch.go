@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"net"
 	"strings"
 
@@ -23,7 +24,7 @@ func (a *Asker) nameMismatch(ctx context.Context, address string, answers []Answ
 	}
 	cause := errors.Unwrap(answers[0].Err)
 	if mismatch := tlsdiag.Confirm(ctx, address, cause, a.options.TLS != nil); mismatch != tlsdiag.None {
-		return failed(make([][]string, len(answers)), address, mismatch.Wrap(cause))
+		return failed(len(answers), fmt.Errorf("%s: %w", address, mismatch.Wrap(cause)))
 	}
 	return answers
 }

@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"cmp"
 	"context"
 	"time"
 )
@@ -14,11 +15,13 @@ func (a *Asker) Patient(timeout time.Duration) *Asker {
 	return New(o)
 }
 
-// AskWithin is Ask with a longer timeout for this command alone. If ctx ends first, it closes a's connections.
+// AskWithin is Ask with a longer timeout for this command alone. If ctx ends first, it closes the connection.
 func (a *Asker) AskWithin(ctx context.Context, timeout time.Duration, address string, command ...string) (any, error) {
 	answer := a.askAll(ctx, address, [][]string{command}, max(timeout, patience))[0]
 	return answer.Value, answer.Err
 }
+
+func (a *Asker) replyTimeout() time.Duration { return cmp.Or(a.options.replyTimeout, patience) }
 
 // patientDial covers a lost SYN, or a TLS handshake on a busy host. It is shorter than the wait for
 // a reply, because every unreachable host delays a command by that much.

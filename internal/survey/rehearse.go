@@ -1,16 +1,6 @@
 package survey
 
-import (
-	"context"
-	"errors"
-	"net"
-	"sync/atomic"
-
-	"github.com/redis/go-redis/v9"
-)
-
-// errLost ends a rehearsal whose connection has ended.
-var errLost = errors.New("the connection was lost")
+import "context"
 
 // Rehearse has a node queue commands behind a MULTI, which is never followed by an
 // EXEC: what it would permit is QUEUED, and nothing is carried out. The error is why
@@ -25,21 +15,18 @@ func (a *Asker) Rehearse(ctx context.Context, address string, commands [][]strin
 		return nil, ctx.Err()
 	}
 	defer func() { <-a.turns }()
-	o := a.reach(address)
-	dial, dialed := o.Dialer, atomic.Bool{}
-	if dial == nil {
-		dial = redis.NewDialer(o)
+	socket, err := a.dial(ctx, address)
+	if err != nil {
+		return nil, errorAt(address, err)
 	}
-	o.Dialer = func(ctx context.Context, network, address string) (net.Conn, error) {
-		if dialed.Swap(true) {
-			return nil, errLost
-		}
-		return dial(ctx, network, address)
+	c := newConnection(socket)
+	defer c.Close()
+	err = c.logIn(ctx, a.replyTimeout(), a.options)
+	if err == nil {
+		err = c.exchange(ctx, a.replyTimeout(), [][]string{{"MULTI"}})[0].Err
 	}
-	c := redis.NewClient(o)
-	defer func() { _ = c.Close() }()
-	if begun := converse(ctx, c, address, [][]string{{"MULTI"}})[0]; begun.Err != nil {
-		return nil, begun.Err
+	if err != nil {
+		return nil, errorAt(address, err)
 	}
-	return converse(ctx, c, address, commands), nil
+	return withAddress(address, c.exchange(ctx, a.replyTimeout(), commands)), nil
 }

@@ -15,6 +15,7 @@ import (
 
 	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/sys/redial"
+	"gosentinel/internal/sys/respio"
 	"gosentinel/internal/wire/resp"
 )
 
@@ -29,7 +30,7 @@ const (
 // replicaConn is a connection that speaks the replication protocol, which client libraries do not.
 type replicaConn struct {
 	net.Conn
-	in *bufio.Reader
+	in *respio.Reader
 }
 
 // Read fails if the server is silent. While it prepares a snapshot, it sends a newline each second.
@@ -53,7 +54,7 @@ func (s *server) dial(ctx context.Context) (*replicaConn, error) {
 	}
 	context.AfterFunc(ctx, func() { conn.Close() })
 	c := &replicaConn{Conn: conn}
-	c.in = bufio.NewReaderSize(c, connectionBuffer)
+	c.in = respio.NewReader(bufio.NewReaderSize(c, connectionBuffer), resp.ReplyLimits())
 	return c, c.logIn(s.login.User, s.login.Password)
 }
 
@@ -67,16 +68,6 @@ func (s *server) dialAsReplica(ctx context.Context, options ...string) (*replica
 	}
 	_, err = c.command(append([]string{"REPLCONF", "ip-address", membership.HiddenHost}, options...)...)
 	return c, err
-}
-
-// errorReply is an error that a server has sent.
-type errorReply string
-
-func (e errorReply) Error() string { return string(e) }
-
-func (e errorReply) code() string {
-	code, _, _ := strings.Cut(string(e), " ")
-	return code
 }
 
 func (c *replicaConn) logIn(user, password string) error {
@@ -95,22 +86,7 @@ func (c *replicaConn) command(args ...string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return c.line()
-}
-
-func (c *replicaConn) line() (string, error) {
-	for {
-		raw, err := c.in.ReadSlice('\n')
-		line := strings.TrimSpace(string(raw))
-		switch {
-		case err != nil:
-			return "", err
-		case strings.HasPrefix(line, "-"):
-			return "", errorReply(line[1:])
-		case line != "":
-			return line, nil
-		}
-	}
+	return c.in.Line()
 }
 
 // errOlderSnapshot means that the server offered a snapshot that it had already begun for a replica.
@@ -156,7 +132,7 @@ func (c *replicaConn) beginSnapshot(required position, request ...[]string) erro
 	if err != nil {
 		return err
 	}
-	line, err := c.line()
+	line, err := c.in.Line()
 	if err != nil {
 		return err
 	}
@@ -172,7 +148,7 @@ func (c *replicaConn) beginSnapshot(required position, request ...[]string) erro
 }
 
 func (c *replicaConn) receiveSnapshot(out io.Writer) error {
-	line, err := c.line()
+	line, err := c.in.Line()
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 
 	"gosentinel/internal/proxy/slots"
 	"gosentinel/internal/rules/cluster"
+	"gosentinel/internal/sys/respio"
 )
 
 // This file copies keys from a temporary server to their owners. It uses DUMP and RESTORE instead of MIGRATE,
@@ -249,11 +250,10 @@ func (c *keyCopy) collect(o *owner) error {
 	written := writtenBatch{Database: o.database}
 	for _, key := range o.pending {
 		_, err := o.conn.reply()
-		var refusal errorReply
 		switch {
-		case errors.As(err, &refusal) && refusal.code() == "BUSYKEY":
+		case respio.Code(err) == "BUSYKEY":
 			c.existing++
-		case refusal.code() == "OOM":
+		case respio.Code(err) == "OOM":
 			return fmt.Errorf("cannot write the key %.100q, because %s has reached maxmemory; raise that limit", key.Name, o.address)
 		case err != nil:
 			return fmt.Errorf("cannot write the key %.100q to %s: %w", key.Name, o.address, err)

@@ -42,7 +42,7 @@ func (p *pipeline) reply() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return p.line()
+	return p.in.Line()
 }
 
 // number returns an integer reply, or the size of a string that the caller must then read. It returns -1 for nil.

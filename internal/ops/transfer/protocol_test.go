@@ -1,7 +1,6 @@
 package transfer
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/binary"
 	"fmt"
@@ -12,6 +11,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/sys/respio"
+	"gosentinel/internal/wire/resp"
 )
 
 // Rule: M-41.
@@ -39,7 +41,7 @@ func (c *recordedConn) SetDeadline(time.Time) error { return nil }
 // Rule: M-43.
 func TestLoginWithoutUsers(t *testing.T) {
 	var conn recordedConn
-	c := replicaConn{&conn, bufio.NewReader(strings.NewReader("-ERR wrong number of arguments for 'auth' command\r\n+OK\r\n"))}
+	c := replicaConn{&conn, respio.NewReader(strings.NewReader("-ERR wrong number of arguments for 'auth' command\r\n+OK\r\n"), resp.Limits{})}
 	require.NoError(t, c.logIn("", "pw"))
 	require.Contains(t, conn.sent.String(), "*2\r\n$4\r\nAUTH\r\n$2\r\npw\r\n")
 }

@@ -77,7 +77,7 @@ func forbiddenImport(dir, name string) string {
 	isProduct := !within(dir, "internal/testkit", "integration", "tools", "packaging")
 	isTransport := within(dir, "internal/daemon/link", "internal/daemon/listener", "internal/proxy")
 	switch {
-	case isProduct && within(name, module+"internal/testkit", "github.com/stretchr/testify"):
+	case isProduct && within(name, module+"internal/testkit", "github.com/stretchr/testify", "github.com/redis/go-redis"):
 		return "product code must not depend on test support"
 	case isPure(dir) && !keepsPurity(name):
 		return "a pure package must import only pure packages"
