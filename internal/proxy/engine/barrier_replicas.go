@@ -56,7 +56,7 @@ func (u *upstream) readsAlone() bool {
 			usable++
 			continue
 		}
-		if (m.conn == nil || !m.conn.sock.Open()) && w.now >= m.retryAt {
+		if (m.conn == nil || !m.conn.sock.Open()) && w.now >= m.retryAt && u.pace.admitsExtras(w.now) {
 			m.conn = m.poolFor(u.Sync.identity()).open(barrierLane, false)
 			m.retryAt = w.now + memberRetry
 		}

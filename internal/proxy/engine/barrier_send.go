@@ -210,7 +210,7 @@ func (u *upstream) freeLine() *barrierLine {
 		}
 	}
 	unused := slices.IndexFunc(b.lines[:], func(l barrierLine) bool { return l.conn == nil })
-	if unused >= 0 && w.now >= b.growAt {
+	if unused >= 0 && w.now >= b.growAt && u.pace.admitsExtras(w.now) {
 		b.growAt = w.now + retryTick
 		b.lines[unused].conn = u.poolFor(u.Sync.identity()).open(barrierLane, false)
 	}

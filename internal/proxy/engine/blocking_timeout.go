@@ -60,10 +60,15 @@ func (r *request) remaining(now time.Duration) []byte {
 	if left >= timeout {
 		return r.raw
 	}
+	return withTimeout(args, left)
+}
+
+// withTimeout replaces the timeout in the arguments of a blocking command, and encodes them.
+func withTimeout(args [][]byte, millis float64) []byte {
 	if countsMillis(args[0]) {
-		args[timeoutPosition(args)] = strconv.AppendFloat(nil, left, 'f', 0, 64)
+		args[timeoutPosition(args)] = strconv.AppendFloat(nil, millis, 'f', 0, 64)
 	} else {
-		args[timeoutPosition(args)] = strconv.AppendFloat(nil, left/1000, 'f', 3, 64)
+		args[timeoutPosition(args)] = strconv.AppendFloat(nil, millis/1000, 'f', 3, 64)
 	}
 	return encode(args...)
 }

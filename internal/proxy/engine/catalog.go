@@ -16,6 +16,7 @@ const catalogRefresh = 10 * time.Second
 // catalogSource holds the engine's catalogue: the built-in one, plus what the servers report.
 type catalogSource struct {
 	current atomic.Pointer[catalog.Catalog]
+	merged  atomic.Bool // current has the commands of a server
 	mu      sync.Mutex
 	asked   map[string]time.Duration // by node ID
 }
@@ -61,6 +62,7 @@ func (cs *catalogSource) merge(reply resp.Value) error {
 	next, err := cs.current.Load().Merge(reply)
 	if err == nil {
 		cs.current.Store(next)
+		cs.merged.Store(true)
 	}
 	return err
 }
@@ -72,7 +74,8 @@ func (cs *catalogSource) merge(reply resp.Value) error {
 func (p *pool) fetchCatalog() {
 	u := p.upstream
 	e := u.worker.engine
-	if p.catalogDenied {
+	// A new master usually has the commands of the previous one.
+	if p.catalogDenied || e.commands.merged.Load() && !u.pace.admitsExtras(u.worker.now) {
 		return
 	}
 	if u.catalogued = true; !e.commands.claim(u.ID, u.worker.now) {

@@ -334,10 +334,14 @@ func (s *session) unblockClient(c *command) {
 	if !numeric {
 		args[2] = excerpt(c.args[2]) // for the server's own error
 	}
+	withError := strings.EqualFold(args[len(args)-1], "error")
 	s.permitted(c, func(r *request) {
 		survey(r, func(o *session) (blocked, bool) {
 			if o.id == id && !o.idle() && o.queue[o.head].wait != nil {
-				o.queue[o.head].wait.unblock(strings.EqualFold(args[len(args)-1], "error"))
+				o.queue[o.head].wait.unblock(withError)
+				return blocked{ended: true}, true
+			}
+			if o.id == id && o.unblockPaced(withError) {
 				return blocked{ended: true}, true
 			}
 			for _, c := range o.own {

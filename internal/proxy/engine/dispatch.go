@@ -37,6 +37,9 @@ func (s *session) send(r *request) bool {
 	case r.group != nil && r.group.overflow:
 		r.complete(replyOK)
 		return true
+	case r.pollAt != 0 && s.sock.HungUp():
+		s.endBlocked(r) // the server would pop an element for a worker that has stopped
+		return true
 	case r.awaiting != nil && r.awaiting.rejection != nil:
 		return s.rejected(r, r.awaiting.rejection)
 	case r.via != nil && !r.via.sock.Open():
@@ -117,14 +120,19 @@ func (s *session) sendTo(u *upstream, r *request, awaited *conn) bool {
 	if c == nil && r.identity != nil && awaited != nil && awaited.upstream == u && awaited.sock.Open() {
 		c = awaited // it may have been opened for this request alone, during a script
 	}
+	isPoll := c == nil && s.isPaced(u, r)
+	if isPoll && !s.pollIsDue(u, r) {
+		s.park()
+		return false
+	}
 	if c == nil {
-		if c = s.choose(u, r); c == nil {
+		if c = s.choose(u, r, isPoll); c == nil {
 			return s.unconnected(u, r)
 		}
 	}
 	if c.owner == s && !c.configure(r.duringBusy) || !c.ready() {
 		r.awaiting = c
-		if c.isRetry && c.overdue() {
+		if c.overdue() {
 			return s.wait(r, u)
 		}
 		s.park()
@@ -145,15 +153,19 @@ func (s *session) sendTo(u *upstream, r *request, awaited *conn) bool {
 		r.complete(replyNoAuth)
 		return true
 	}
-	s.transmit(c, r)
+	if isPoll && !c.takesPolls() {
+		s.park()
+		return false
+	}
+	s.transmit(c, r, isPoll)
 	return true
 }
 
-func (s *session) choose(u *upstream, r *request) *conn {
+func (s *session) choose(u *upstream, r *request, isPoll bool) *conn {
 	as := s.identity
 	if r.identity != nil {
 		as = *r.identity
-	} else if !r.shared && (r.dedicated || s.private()) {
+	} else if !r.shared && !isPoll && (r.dedicated || s.private()) {
 		return s.ownConn(u, r.duringBusy)
 	}
 	if p := s.pool; p == nil || p.upstream != u || p.identity != as || p.conns == 0 {
@@ -171,7 +183,7 @@ func (s *session) private() bool {
 	return s.usesWait || s.worker.now < s.isolatedUntil || s.state != nil && len(s.state.modes) > 0 || s.boundConn() != nil
 }
 
-func (s *session) transmit(c *conn, r *request) {
+func (s *session) transmit(c *conn, r *request, isPoll bool) {
 	w := s.worker
 	c.forgetUnblock()
 	if len(r.scripts) > 0 && r.via == nil {
@@ -212,7 +224,11 @@ func (s *session) transmit(c *conn, r *request) {
 	}
 	s.inflight++
 	s.generation = s.view().generation
-	if c.push(r, r.raw); r.login {
+	raw := r.raw
+	if isPoll {
+		raw = r.beginPoll(w.now)
+	}
+	if c.push(r, raw); r.login {
 		c.guardLogin(r)
 	}
 	if !c.upstream.catalogued {
@@ -231,7 +247,7 @@ func (s *session) unconnected(u *upstream, r *request) bool {
 		return true
 	case s.worker.now < u.retryAt || !u.Addr.IsValid():
 		return s.wait(r, u)
-	case u.lastError != "" && u.hasOverdueHandshake():
+	case u.hasOverdueHandshake():
 		return s.wait(r, u)
 	}
 	s.park() // other connections are being opened, and each has a timeout

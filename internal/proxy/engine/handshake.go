@@ -14,6 +14,10 @@ import (
 
 const connectTimeout = time.Second
 
+// tlsTimeout replaces connectTimeout once the host has accepted a TLS connection. The server does the
+// expensive part of a handshake even if the proxy has given up, so a retry would only add to its load.
+const tlsTimeout = 3 * time.Second
+
 // SlowServerTimeout is how long a server that is known to be slow has for a reply. It covers a few
 // turns of an event loop that waits for a slow fsync in each.
 const SlowServerTimeout = 8 * time.Second
@@ -53,8 +57,11 @@ func (p *pool) open(l lane, duringBusy bool) *conn {
 	u := p.upstream
 	w := u.worker
 	// While a server fails, one attempt at a time is enough to see it recover.
-	backingOff := w.now < u.retryAt || u.lastError != "" && u.isConnecting()
-	if backingOff && !(duringBusy && strings.HasPrefix(u.rejection, "-BUSY ")) || !u.Addr.IsValid() || w.connecting >= maxConnecting {
+	backingOff := w.now < u.retryAt || u.lastError != "" && u.pace.handshakes > 0
+	if backingOff && !(duringBusy && strings.HasPrefix(u.rejection, "-BUSY ")) || !u.Addr.IsValid() || u.pace.handshakes >= maxConnecting {
+		return nil
+	}
+	if l == dedicated && !duringBusy && !u.pace.admitsDedicated(w.now) {
 		return nil
 	}
 	sock, err := w.engine.options.Dial(u.Addr)
@@ -73,6 +80,7 @@ func (p *pool) open(l lane, duringBusy bool) *conn {
 		return nil
 	}
 	c.connecting, c.isRetry = true, u.lastError != ""
+	c.handshake = u.pace.begin(w.now, l)
 	w.connecting++
 	c.changeIdentity(identity{}, p.identity, duringBusy)
 	c.verify(duringBusy)
@@ -82,29 +90,36 @@ func (p *pool) open(l lane, duringBusy bool) *conn {
 // overdue reports whether the handshake has exceeded connectTimeout.
 func (c *conn) overdue() bool { return c.connecting && c.worker.now >= c.progressAt+connectTimeout }
 
-// timeOutHandshake makes the node count as unavailable. A retry stays open if the host has accepted
-// it, because a server that is always this slow could otherwise never be used.
+// timeOutHandshake makes the node count as unavailable. The attempt stays open if the server may only be slow.
 //
 // Rule: P-57.
 func (c *conn) timeOutHandshake() {
-	mayBeSlow := c.isRetry && c.sock.Connected()
-	if mayBeSlow && c.worker.now < c.progressAt+SlowServerTimeout {
+	limit := connectTimeout
+	switch {
+	case !c.sock.Connected():
+		c.upstream.outage.observe(c.worker.now)
+	case c.isRetry:
+		limit = SlowServerTimeout // a server that is always this slow could otherwise never be used
+	case c.sock.Secure():
+		limit = tlsTimeout
+	}
+	if c.worker.now < c.progressAt+limit {
 		c.upstream.avoidUntil = c.worker.now + avoidTime
 		c.worker.outdated = true
 		return
 	}
-	if !c.sock.Connected() {
-		c.upstream.outage.observe(c.worker.now)
-	}
 	c.fail("no reply within "+connectTimeout.String(), "")
+}
+
+// endHandshake is called once for each connection that open has returned.
+func (c *conn) endHandshake() {
+	c.connecting = false
+	c.worker.connecting--
+	c.upstream.pace.end(c.worker.now, c.handshake)
 }
 
 func (u *upstream) hasOverdueHandshake() bool {
 	return slices.ContainsFunc(u.worker.conns, func(c *conn) bool { return c.upstream == u && c.overdue() })
-}
-
-func (u *upstream) isConnecting() bool {
-	return slices.ContainsFunc(u.worker.conns, func(c *conn) bool { return c.connecting && c.upstream == u })
 }
 
 func (p *pool) register(sock sockets.Socket, l lane) *conn {
@@ -136,8 +151,8 @@ func (c *conn) expect(raw []byte, check func(reply []byte)) {
 			return
 		}
 		if c.connecting {
-			c.connecting = false
-			c.worker.connecting--
+			c.endHandshake()
+			c.upstream.pace.succeeded(c.worker.now, c.handshake, c.worker.random)
 			c.upstream.connected()
 		}
 		c.worker.changed = true

@@ -274,7 +274,10 @@ func TestHandshakesAreLimitedAndClientsKeepTheirOrder(t *testing.T) {
 	for i := range 40 {
 		h.connect().send("BLPOP k" + strconv.Itoa(i) + " 0")
 	}
-	require.EqualValues(t, 32, s.dials.Load())
+	require.EqualValues(t, 1, s.dials.Load())
+	s.expect("ROLE").proceed()
+	s.settle()
+	require.EqualValues(t, 1+32, s.dials.Load())
 	clear(s.scripted)
 	for range 32 {
 		s.expect("ROLE").proceed()

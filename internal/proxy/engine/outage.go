@@ -40,7 +40,7 @@ func (c *conn) waitsSinceOutage() bool {
 		return false // its messages arrive late, but closing it would lose them
 	}
 	first := c.pending[c.head]
-	return first.blocks == notBlocking && !first.upload
+	return first.isPoll || first.blocks == notBlocking && !first.upload
 }
 
 // closeIfInBackoff closes a connection that has not recovered from an outage although its node has.

@@ -29,7 +29,7 @@ func (c *conn) rememberLoss() {
 // reopenLanes runs after a barrier or poll. That must have reached the master, because each lane gets one attempt.
 func (u *upstream) reopenLanes() {
 	w := u.worker
-	if len(w.lostLanes) == 0 || w.now < u.retryAt || !u.barrier.Health(w.now).Known {
+	if len(w.lostLanes) == 0 || w.now < u.retryAt || !u.pace.admitsExtras(w.now) || !u.barrier.Health(w.now).Known {
 		return
 	}
 	hasClient := map[identity]bool{}

@@ -107,7 +107,7 @@ func (s *session) writePart(r *request) {
 // that must be part of the reply to EXEC, which shows that the request will not be sent again.
 func (r *request) streamable() bool {
 	large := len(r.reply)-r.lastReply >= streamSize
-	return large && r.received+1 >= r.replies && r.group == nil && (r.finish == nil || r.beforePart != nil)
+	return large && r.received+1 >= r.replies && r.group == nil && !r.isPoll && (r.finish == nil || r.beforePart != nil)
 }
 
 // hidesRefusal reports whether a reply that CLIENT REPLY suppresses says that the proxy or a failover

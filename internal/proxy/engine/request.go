@@ -44,6 +44,7 @@ type request struct {
 	login      bool // it carries a password
 	guarded    bool // a PING follows it; see guardLogin
 	opensMulti bool // it is a MULTI that stays open on its connection
+	isPoll     bool // it is in flight inside a MULTI of the proxy; see poll.go
 	blocks     blocking
 
 	prefix   []byte    // a command that applies to this one, such as CLIENT CACHING
@@ -79,6 +80,7 @@ type request struct {
 	awaiting  *conn // the connection whose handshake it waits for
 	sentAt    time.Duration
 	notBefore time.Duration
+	pollAt    time.Duration // when it next polls if it has no connection; 0 if it has never been paced
 	attempts  int
 	losses    int           // connections that broke while it was in flight
 	refusal   []byte        // the error with which a server last refused it
@@ -179,6 +181,7 @@ const (
 	replyWrongPass = "-WRONGPASS invalid username-password pair or user is disabled.\r\n"
 	replyNoAuth    = "-NOAUTH Authentication required.\r\n"
 	replyReadOnly  = "-READONLY You can't write against a read only replica.\r\n"
+	replyUnblocked = "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n"
 	replySyntax    = "-ERR syntax error\r\n"
 	replyNotInt    = "-ERR value is not an integer or out of range\r\n"
 )

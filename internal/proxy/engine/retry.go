@@ -113,6 +113,10 @@ func (s *session) replied(r *request) {
 	c := r.conn
 	s.landed(r)
 	r.markReplied()
+	if r.isPoll && !s.endPoll(r) {
+		s.interrupted(r)
+		return
+	}
 	if !s.authenticated && r.identity == nil { // a server checks the login before all but the command's name and arity
 		s.authenticated = !hasPrefix(r.reply, "-NOAUTH") && !hasPrefix(r.reply, "-ERR")
 	}
@@ -227,6 +231,9 @@ func (s *session) redirectionTarget(line []byte, from *upstream) *upstream {
 func (s *session) lost(r *request, planned bool) {
 	s.landed(r)
 	r.markLost()
+	if r.isPoll {
+		r.isPoll, r.replies = false, 0
+	}
 	if r.conn.hungUp && len(r.reply) == 0 && !r.streamed {
 		s.endBlocked(r)
 		return

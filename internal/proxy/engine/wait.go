@@ -273,7 +273,7 @@ func (w *replicaWait) replied(r *request) {
 		return
 	}
 	if w.unblockedWithError {
-		r.complete("-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n")
+		r.complete(replyUnblocked)
 		return
 	}
 	satisfied := true

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -42,6 +43,7 @@ type worker struct {
 	now time.Duration
 	// sequence orders the arrival of clients and the opening of connections.
 	sequence uint64
+	random   *rand.Rand // seeded from the clock, which a test controls
 	views    [endpoints]view
 
 	framer, lookahead resp.Framer
@@ -86,6 +88,7 @@ type worker struct {
 
 func newWorker(e *Engine, index int) (*worker, error) {
 	w := &worker{engine: e, index: index, now: e.options.Now(), stopped: make(chan struct{})}
+	w.random = rand.New(rand.NewPCG(uint64(w.now), uint64(index)))
 	w.framer.Authenticated, w.lookahead.Authenticated = true, true
 	for at := range w.views {
 		v := &w.views[at]

@@ -3,6 +3,7 @@ package proxyd
 import (
 	"cmp"
 	"context"
+	"math/rand/v2"
 	"time"
 
 	"gosentinel/internal/proxy/engine"
@@ -10,7 +11,7 @@ import (
 
 const (
 	masterProbePeriod = 15 * time.Second
-	// masterProbeRetry is the delay of the first probe of a master, and the period after a failure.
+	// masterProbeRetry is the delay of a process's first probe, and the period after a failure.
 	masterProbeRetry = time.Second
 	// masterProbeTimeout applies once the master's host has accepted the connection. An abandoned TLS
 	// handshake still costs the master its work, so a fleet's retries would keep a slow master overloaded.
@@ -19,6 +20,13 @@ const (
 	masterProbeFailures = 3
 	maxMasterErrorBytes = 200
 )
+
+// afterFailover returns when to test a new master first. Each test costs it a TLS handshake, so
+// the proxies let their clients go first, and then spread their tests over the rest of a period.
+func afterFailover(now time.Time) time.Time {
+	const least = masterProbePeriod / 3
+	return now.Add(least + rand.N(masterProbePeriod-least))
+}
 
 // masterProbe tests whether the proxy can reach the master, also while no client is connected. The
 // Sentinels cannot see that: the proxy has its own network path, TLS settings and address map.
@@ -38,7 +46,11 @@ type masterProbe struct {
 func (p *masterProbe) advance(now time.Time, master string, probe func() error) (announce bool) {
 	if master != p.master {
 		announce = p.problem != ""
-		*p = masterProbe{master: master, dueAt: now.Add(masterProbeRetry)}
+		dueAt := now.Add(masterProbeRetry)
+		if p.master != "" {
+			dueAt = afterFailover(now)
+		}
+		*p = masterProbe{master: master, dueAt: dueAt}
 		return announce
 	}
 	select {
@@ -97,7 +109,11 @@ func (l *shards) probeMasters(ctx context.Context) {
 		if n.Standby {
 			continue
 		}
-		l.probes[n.Name] = cmp.Or(previous[n.Name], &masterProbe{})
+		first := &masterProbe{}
+		if len(previous) > 0 {
+			first = &masterProbe{master: n.Name, dueAt: afterFailover(now)}
+		}
+		l.probes[n.Name] = cmp.Or(previous[n.Name], first)
 		l.probes[n.Name].advance(now, n.Name, func() error { return readiness.checkServers(ctx, []engine.Node{n}, masterProbeTimeout) })
 	}
 }

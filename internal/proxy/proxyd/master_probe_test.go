@@ -69,3 +69,37 @@ func TestProbeDoesNotHideAnotherServersFailure(t *testing.T) {
 	require.False(t, p.explain(paused).IsPartial)
 	require.True(t, p.explain(service.Failure{}).IsPartial)
 }
+
+// Rule: O-132, SY-18.
+func TestNewMasterIsTestedAfterItsClientsHaveConnected(t *testing.T) {
+	var probe masterProbe
+	var login loginCheck
+	now := time.Unix(1, 0)
+	// untilTests returns when the probe and the test of the login begin.
+	untilTests := func(subject loginSubject) (probed, loggedIn time.Duration) {
+		for waited := time.Second; probed == 0 || loggedIn == 0; waited += time.Second {
+			now = now.Add(time.Second)
+			probe.advance(now, subject.master.Addr, func() error { return nil })
+			if probe.running != nil && probed == 0 {
+				probed = waited
+			}
+			if login.begin(now, subject) && loggedIn == 0 {
+				loggedIn = waited
+			}
+		}
+		return probed, loggedIn
+	}
+	subject := loginSubject{}
+	subject.master.Addr = "first"
+	probed, loggedIn := untilTests(subject)
+	require.LessOrEqual(t, max(probed, loggedIn), 2*time.Second)
+
+	subject.master.Addr = "second"
+	probed, loggedIn = untilTests(subject)
+	require.Greater(t, min(probed, loggedIn), 5*time.Second)
+	require.LessOrEqual(t, max(probed, loggedIn), masterProbePeriod+time.Second)
+
+	subject.password = "rotated"
+	_, loggedIn = untilTests(subject)
+	require.Equal(t, time.Second, loggedIn)
+}

@@ -23,6 +23,7 @@ const (
 type loginCheck struct {
 	subject    loginSubject
 	startedAt  time.Time
+	dueAt      time.Time
 	running    bool
 	results    chan error // has room for one
 	refusal    string
@@ -51,15 +52,26 @@ func (l *loop) checkLogin(ctx context.Context) {
 		return
 	}
 	subject := loginSubject{master.Sync.Lineage, master.Sync.User, master.Sync.Password}
-	period := loginCheckPeriod
-	if c.refusal != "" || subject != c.subject {
-		period = loginRecheck
+	if c.begin(time.Now(), subject) {
+		go func() { c.results <- confirmOn(ctx, l.keys, &master) }()
 	}
-	if time.Since(c.startedAt) < period {
-		return
+}
+
+// begin reports whether a test is due, and then records its start.
+func (c *loginCheck) begin(now time.Time, subject loginSubject) bool {
+	hasNewLogin := subject.user != c.subject.user || subject.password != c.subject.password
+	switch {
+	case c.refusal != "", hasNewLogin, c.startedAt.IsZero():
+		c.dueAt = c.startedAt.Add(loginRecheck)
+	case subject.master != c.subject.master:
+		c.dueAt = afterFailover(now)
 	}
-	c.subject, c.startedAt, c.running = subject, time.Now(), true
-	go func() { c.results <- confirmOn(ctx, l.keys, &master) }()
+	c.subject = subject
+	if now.Before(c.dueAt) {
+		return false
+	}
+	c.startedAt, c.dueAt, c.running = now, now.Add(loginCheckPeriod), true
+	return true
 }
 
 // record keeps only refusals. The Sentinels see other failures, such as missing replicas, themselves.
