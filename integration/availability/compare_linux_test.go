@@ -232,6 +232,12 @@ func (c *contender) manualFailover() { c.failOver() }
 
 func (c *contender) failOver(options ...string) {
 	master, replicas := c.Roles()
+	c.requestFailover(master, options...)
+	c.Await(func() error { return checkPromoted(replicas) })
+	master.AwaitInfo("role", "slave")
+}
+
+func (c *contender) requestFailover(master *site.Host, options ...string) {
 	user := "admin"
 	if c.peer {
 		user = ""
@@ -240,8 +246,6 @@ func (c *contender) failOver(options ...string) {
 		_, err := master.Do(master.SentinelAddr, user, append([]string{"SENTINEL", "FAILOVER", site.Name}, options...)...)
 		return err
 	})
-	c.Await(func() error { return checkPromoted(replicas) })
-	master.AwaitInfo("role", "slave")
 }
 
 // rollingRestart restarts the master last. The peer's operator moves it first, as the supervisor does.

@@ -63,14 +63,14 @@ func connectToPeer(s *site.Site, first *site.Host) (*testbed.Client, error) {
 	return nil, errors.Join(err, errors.New("no master"))
 }
 
-// awaitPeerSentinels waits until each Sentinel knows its peers, and no failover is in progress.
+// awaitPeerSentinels waits until each Sentinel knows its peers and the replicas, and no failover is in progress.
 func awaitPeerSentinels(s *site.Site) {
 	for _, h := range s.Hosts {
 		s.Await(func() error {
 			master, masterErr := h.Do(h.SentinelAddr, "", "SENTINEL", "MASTER", site.Name)
 			replicas, err := h.Do(h.SentinelAddr, "", "SENTINEL", "REPLICAS", site.Name)
 			fields := reply.FieldsOf(master)
-			ready := fields["flags"] == "master" && fields["num-other-sentinels"] == "2"
+			ready := fields["flags"] == "master" && fields["num-other-sentinels"] == "2" && len(replicas.Elems) == 2
 			for _, replica := range replicas.Elems {
 				ready = ready && reply.FieldsOf(replica)["flags"] == "slave"
 			}

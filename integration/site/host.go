@@ -136,8 +136,11 @@ func (h *Host) Info() reply.Fields {
 	return reply.InfoFields(v.Str)
 }
 
+// AdminInfo returns the server's INFO. Unlike Info, it waits for a reply.
+func (h *Host) AdminInfo() reply.Fields { return reply.InfoFields(h.Admin("INFO").Str) }
+
 // Number returns a number from the server's INFO.
-func (h *Host) Number(field string) int64 { return reply.InfoFields(h.Admin("INFO").Str).Number(field) }
+func (h *Host) Number(field string) int64 { return h.AdminInfo().Number(field) }
 
 // AwaitInfo waits until a field of the server's INFO has a value.
 func (h *Host) AwaitInfo(field, want string) {

@@ -17,21 +17,27 @@ type LocalProxy struct {
 }
 
 // StartLocalProxy runs the file from init on the test's own host, and waits until it accepts writes.
+// Each call starts another proxy.
 func (s *Site) StartLocalProxy() LocalProxy {
 	const file = "proxy-" + Name + ".conf"
 	clients := &Host{site: s, Dir: filepath.Join(s.Hosts[0].Dir, "../clients")}
 	generated, err := url.Parse(strings.TrimSpace(clients.Read("app-url")))
 	require.NoError(s.t, err)
 	p := LocalProxy{URL: new(*generated)}
-	p.URL.Host = "127.0.0.1:" + strconv.Itoa(s.Bed.Port()) // parallel tests would share the generated port
+	// Parallel tests would share the generated address, and a Bed has too few ports for a fleet.
+	const firstIP = 100
+	_, port, _ := strings.Cut(s.Hosts[0].ProxyAddr, ":")
+	p.URL.Host = s.Bed.IP(firstIP+s.localProxies) + ":" + port
+	name := "local-proxy" + strconv.Itoa(s.localProxies)
+	s.localProxies++
 	addresses := []string{generated.Host, p.URL.Host}
 	for _, h := range append([]*Host{s.Witness}, s.Hosts...) {
 		if h != nil {
 			addresses = append(addresses, filepath.Base(h.Dir), h.IP)
 		}
 	}
-	clients.relocate(strings.NewReplacer(addresses...), file)
-	_, err = s.Bed.Program("local-proxy", s.Bed.Programs.Ours, "proxy", clients.Path(file))
+	clients.Write(name+".conf", strings.NewReplacer(addresses...).Replace(clients.Read(file)))
+	_, err = s.Bed.Program(name, s.Bed.Programs.Ours, "proxy", clients.Path(name+".conf"))
 	require.NoError(s.t, err)
 	s.Await(func() error {
 		c, err := p.Connect()
@@ -51,6 +57,7 @@ func (p LocalProxy) Connect() (*testbed.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.Timeout = Patience
 	password, _ := p.URL.User.Password()
 	err = c.Login(p.URL.User.Username(), password)
 	if err != nil {

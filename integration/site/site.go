@@ -47,6 +47,7 @@ type Site struct {
 
 	t              testing.TB
 	supervisorArgs []string
+	localProxies   int // how many have been started
 }
 
 // Start generates a group, starts it and waits until it is healthy.
