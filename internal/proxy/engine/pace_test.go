@@ -128,8 +128,8 @@ func TestOverloadDelaysOnlyCommandsThatCanPoll(t *testing.T) {
 // Rule: P-125.
 func TestPacedCommandGetsItsElement(t *testing.T) {
 	for command, poll := range map[string]string{
-		"BLPOP a 0":                                "BLPOP a 0.010",
-		"BLMPOP 5 1 a LEFT":                        "BLMPOP 0.010 1 a LEFT",
+		"BLPOP a 0":         "BLPOP a 0.010",
+		"BLMPOP 5 1 a LEFT": "BLMPOP 0.010 1 a LEFT",
 		"XREADGROUP GROUP g c BLOCK 0 STREAMS a >": "XREADGROUP GROUP g c BLOCK 10 STREAMS a >",
 	} {
 		for _, kind := range writable {

@@ -17,14 +17,12 @@ const (
 
 // request is a command, or a whole transaction, from the time it is read until its reply is
 // released. The proxy's own commands are requests without a session.
+//
+// With pipelines, the requests in flight do not fit in a CPU's first-level cache. The fields that
+// the release of every reply reads therefore come first, in two cache lines.
 type request struct {
-	session *session // nil for the proxy's own commands, and once the client has gone
-	state   requestState
-	raw     []byte
-	reply   []byte
-	slot    int
-	readAt  time.Duration
-	stats   *CommandStats // of the client command that it serves, or nil
+	state  requestState
+	blocks blocking
 
 	writes     bool // it needs a lease, and must not be executed twice
 	showsData  bool // its reply shows replicated state, or confirms a change of it
@@ -44,26 +42,49 @@ type request struct {
 	login      bool // it carries a password
 	guarded    bool // a PING follows it; see guardLogin
 	opensMulti bool // it is a MULTI that stays open on its connection
-	isPoll     bool // it is in flight inside a MULTI of the proxy; see poll.go
-	blocks     blocking
+	fixed      bool // it means nothing to another node than target
+	asking     bool
 
-	prefix   []byte    // a command that applies to this one, such as CLIENT CACHING
-	scripts  []string  // SHA-1 digests that the server must know
-	identity *identity // replaces the session's, for a command that changes it
-	target   *upstream // replaces the topology's choice
-	fixed    bool      // it means nothing to another node than target
-	asking   bool
-	via      *conn // the only connection that can execute it
-	group    *group
-	wait     *replicaWait // set if it is a WAIT or WAITAOF
+	isPoll      bool // it is in flight inside a MULTI of the proxy; see poll.go
+	paced       bool // it has had its turn in the window of unconfirmed writes
+	suspect     bool // the server stopped responding when it was sent
+	counted     bool // in worker.inflightWrites
+	streamed    bool // the client has part of the reply
+	local       bool // the proxy produced the reply
+	declined    bool // that reply says that no server could take the request
+	sharesRaw   bool // raw belongs to a later request of its group
+	endsSession bool // it has no reply, so the client would take a later one for it
 
+	session *session // nil for the proxy's own commands, and once the client has gone
+	conn    *conn    // where it was last sent
+	group   *group
+	reply   []byte
 	// replies is the number of replies to read, if that is more than one. lastReply is the offset of
 	// the last one in reply.
 	replies, received, lastReply int
-
 	// finish runs just before release, in request order. It may replace the reply, or call
 	// suspend to postpone the release.
-	finish func(*request)
+	finish  func(*request)
+	charged int // bytes counted in session.buffered
+	sentAt  time.Duration
+
+	readAt time.Duration
+	stats  *CommandStats // of the client command that it serves, or nil
+	raw    []byte
+	slot   int
+	ticket commit.Ticket // the barrier that its reply waits for in synchronous mode; 0 = none yet
+	probe  *commit.Probe // follows it on its connection, or is nil
+
+	prefix    []byte    // a command that applies to this one, such as CLIENT CACHING
+	scripts   []string  // SHA-1 digests that the server must know
+	identity  *identity // replaces the session's, for a command that changes it
+	target    *upstream // replaces the topology's choice
+	via       *conn     // the only connection that can execute it
+	awaiting  *conn     // the connection whose handshake it waits for
+	notBefore time.Duration
+	pollAt    time.Duration // when it next polls if it has no connection; 0 if it has never been paced
+
+	wait *replicaWait // set if it is a WAIT or WAITAOF
 	// beforePart runs before each part of a large reply is released. Without it, a reply that has a
 	// finish function is kept whole.
 	beforePart func(*request)
@@ -76,26 +97,9 @@ type request struct {
 	confirms int
 	batch    *subscriptionBatch
 
-	conn      *conn // where it was last sent
-	awaiting  *conn // the connection whose handshake it waits for
-	sentAt    time.Duration
-	notBefore time.Duration
-	pollAt    time.Duration // when it next polls if it has no connection; 0 if it has never been paced
-	attempts  int
-	losses    int           // connections that broke while it was in flight
-	refusal   []byte        // the error with which a server last refused it
-	ticket    commit.Ticket // the barrier that its reply waits for in synchronous mode; 0 = none yet
-	probe     *commit.Probe // follows it on its connection, or is nil
-	paced     bool          // it has had its turn in the window of unconfirmed writes
-	suspect   bool          // the server stopped responding when it was sent
-	counted   bool          // in worker.inflightWrites
-	streamed  bool          // the client has part of the reply
-	local     bool          // the proxy produced the reply
-	declined  bool          // that reply says that no server could take the request
-	sharesRaw bool          // raw belongs to a later request of its group
-	charged   int           // bytes counted in session.buffered
-
-	endsSession bool // it has no reply, so the client would take a later one for it
+	attempts int
+	losses   int    // connections that broke while it was in flight
+	refusal  []byte // the error with which a server last refused it
 }
 
 func (w *worker) newRequest() *request {
