@@ -14,6 +14,13 @@ import (
 // waiterEvents is how many events one Wait of a Waiter brings at most.
 const waiterEvents = 256
 
+const (
+	// rateSample is the number of waits after which a Waiter chooses how to wait.
+	rateSample = 64
+	// busyGap is the mean time between waits below which a blocked thread is cheaper.
+	busyGap = 500 * time.Microsecond
+)
+
 // whatever is what is wanted of a socket: it is registered once and never again.
 const whatever = unix.EPOLLIN | unix.EPOLLOUT | unix.EPOLLRDHUP
 
@@ -38,14 +45,26 @@ type Waiter struct {
 	event, timer int
 	armed        time.Time // what timer is set to
 	state        atomic.Uint32
+
+	// watcher lets the runtime wait for a poll that would block its thread. It is nil without ownThread.
+	watcher   *Poll
+	isWatched bool
+	waits     int // since sampledAt
+	sampledAt time.Time
 }
 
-// Open makes the descriptors; for ownThread see the function Open. An error says which system call failed; Close must
-// follow then too.
+// Open makes the descriptors. With ownThread, a Waiter blocks its thread while it is busy; see the
+// function Open. An error says which system call failed; Close must follow then too.
 func (w *Waiter) Open(ownThread bool) (err error) {
 	w.event, w.timer = -1, -1
 	if w.poll, err = Open(waiterEvents, ownThread); err != nil {
 		return err
+	}
+	if ownThread {
+		if w.watcher, err = Open(1, false); err != nil {
+			return err
+		}
+		w.watch(true)
 	}
 	if w.event, err = unix.Eventfd(0, unix.EFD_CLOEXEC|unix.EFD_NONBLOCK); err != nil {
 		return os.NewSyscallError("eventfd2", err)
@@ -63,6 +82,9 @@ func (w *Waiter) Open(ownThread bool) (err error) {
 func (w *Waiter) Close() {
 	if w.poll != nil {
 		w.poll.Close()
+	}
+	if w.watcher != nil {
+		w.watcher.Close()
 	}
 	for _, fd := range []int{w.event, w.timer} {
 		if fd >= 0 {
@@ -86,12 +108,44 @@ func (w *Waiter) Wait(until time.Time, busy bool) (events []unix.EpollEvent) {
 		events = w.poll.Take()
 	} else {
 		var err error
-		if events, err = w.poll.Wait(); err != nil {
+		if events, err = w.sleep(); err != nil {
 			panic(fmt.Sprintf("waiting for sockets: %v", err)) // only after Close
 		}
 	}
 	w.state.Store(awake)
 	return events
+}
+
+// sleep waits for events. The runtime's monitor checks a blocked thread dozens of times in each long
+// wait, which would nearly double the CPU time of a process with few requests.
+func (w *Waiter) sleep() ([]unix.EpollEvent, error) {
+	if w.waits++; w.watcher != nil && w.waits == rateSample {
+		now := time.Now()
+		w.watch(now.Sub(w.sampledAt) > rateSample*busyGap)
+		w.waits, w.sampledAt = 0, now
+	}
+	if !w.isWatched {
+		return w.poll.Wait()
+	}
+	for {
+		if events := w.poll.Take(); len(events) > 0 {
+			return events, nil
+		}
+		if _, err := w.watcher.Wait(); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// watch ends the watcher's subscription while the Waiter is busy, because each event would wake a second thread.
+func (w *Waiter) watch(isWanted bool) {
+	switch {
+	case isWanted == w.isWatched:
+	case isWanted:
+		w.isWatched = w.watcher.Add(w.poll.fd, unix.EPOLLIN, NoSocket) == nil // blocking works too
+	default:
+		w.isWatched = w.watcher.Remove(w.poll.fd) != nil
+	}
 }
 
 // arm sets the timer. It reports false if the moment has come.
