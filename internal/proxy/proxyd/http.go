@@ -159,7 +159,7 @@ func (m *monitor) checkLease(ctx context.Context) error {
 			return nil
 		}
 		select {
-		case <-time.After(askGap):
+		case <-time.After(minAskGap):
 		case <-ctx.Done():
 		}
 	}

@@ -20,7 +20,6 @@ const (
 	lookPeriod    = 10 * time.Second // how often the Sentinels are asked for each other
 	forgetAfter   = time.Minute      // a Sentinel that is not there, and that no other knows
 	sentinelsMost = 64
-	askGap        = 5 * time.Millisecond
 	shortHold     = 100 * time.Millisecond // a wait that is not worth a line in the log
 	leaseLeast    = 200 * time.Millisecond
 	leaseMost     = time.Second
@@ -42,7 +41,7 @@ type loop struct {
 	polledAt  time.Time // when pollServers last queried the Sentinels
 	polled    bool      // a Sentinel has replied to both of its queries
 	shown     guard.Lease
-	askedAt   time.Time // when all Sentinels were last queried for a waiting client
+	hurry     hurry
 	heldAt    time.Time // since when a client has waited for a lease; zero if none waits
 	byHand    byHand
 	leaving   chan bool // whether another process takes over, which is answered there
@@ -242,7 +241,7 @@ func (l *loop) byRunID(id string) *sentinel {
 	return nil
 }
 
-// want queries all Sentinels immediately, because a client is waiting for a master.
+// want queries all Sentinels early, because a client is waiting for a master.
 //
 // Rule: P-11.
 func (l *loop) want(ctx context.Context) {
@@ -253,10 +252,9 @@ func (l *loop) want(ctx context.Context) {
 		l.heldAt = time.Now()
 	}
 	l.step(ctx, guard.WriteWanted{})
-	if time.Since(l.askedAt) < askGap {
+	if !l.hurry.isDue(time.Now()) {
 		return
 	}
-	l.askedAt = time.Now()
 	for _, s := range l.sentinels {
 		// Further requests would only delay the replies of a slow Sentinel until the guard ignores them.
 		if s.connected() && !s.hasPending(askLease) && !s.hasPending(askLook) {
@@ -278,7 +276,7 @@ func (l *loop) show(ctx context.Context, next guard.Lease) {
 		if held >= shortHold || next.Route != l.shown.Route && l.shown.Route.Addr != "" {
 			l.log.Warn("writes resumed on master "+next.Route.Addr, "after", held.Round(time.Millisecond))
 		}
-		l.heldAt = time.Time{}
+		l.heldAt, l.hurry.since = time.Time{}, time.Now()
 	}
 	l.logSync(next.Sync)
 	l.shown = next

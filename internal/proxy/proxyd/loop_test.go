@@ -84,7 +84,7 @@ func TestWaitingClientsDoNotFloodASlowSentinel(t *testing.T) {
 
 	const wants = 1000
 	for range wants {
-		l.askedAt, l.polledAt = time.Time{}, time.Time{}
+		l.hurry.askedAt, l.polledAt = time.Time{}, time.Time{}
 		l.want(t.Context())
 	}
 	require.Less(t, len(s.asked), wants/10, "only the guard's own period may add requests")
