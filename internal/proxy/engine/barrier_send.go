@@ -83,7 +83,7 @@ func (u *upstream) runBarrier() {
 	}
 	line := u.freeLine()
 	if line == nil {
-		w.runWithin(retryTick)
+		w.runWithin(w.retryDelay())
 		return
 	}
 	// The loop writes to the connections in this order, so the commands usually reach the master first.

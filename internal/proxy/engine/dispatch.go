@@ -269,7 +269,7 @@ func (s *session) rejected(r *request, why *rejection) bool {
 	return true
 }
 
-// park runs the session again when a connection or the topology changes, and every retryTick.
+// park runs the session again when a connection or the topology changes, and after each retryDelay.
 func (s *session) park() {
 	if !s.waiting {
 		s.waiting = true

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	retryTick   = 10 * time.Millisecond // how often waiting sessions try again without an event
+	retryTick   = 10 * time.Millisecond // how soon waiting sessions try again without an event; see retryDelay
 	sweepPeriod = 100 * time.Millisecond
 	idlePeriod  = 5 * time.Second // the sweep period while nothing is in flight
 	// maxSettleTime bounds how long writes wait for subscriptions to move to a new master.
@@ -71,6 +71,7 @@ type worker struct {
 	moveBy         time.Duration // see movingSubscriptions
 
 	retryAt, sweptAt time.Duration
+	eventAt          time.Duration // of the latest round in which a socket was ready
 	idleCheckedAt    time.Duration
 	active           bool // a request was sent since the last sweep, or one is still in flight
 	timer            time.Time
@@ -118,6 +119,9 @@ func (w *worker) run() {
 func (w *worker) runRound(deadline time.Time) {
 	ready := w.loop.Wait(deadline)
 	w.now = w.engine.options.Now()
+	if len(ready) > 0 {
+		w.eventAt = w.now
+	}
 	w.runInbox()
 	for _, h := range ready {
 		if h.Socket().Open() {
@@ -213,13 +217,19 @@ func (w *worker) maxSleep() time.Duration {
 	case len(w.runnable) > 0 || w.changed:
 		period = 0
 	case len(w.waiting) > 0:
-		period = retryTick
+		period = w.retryDelay()
 	case w.active || w.connecting > 0 || w.inflightWrites > 0 || w.unsettled > 0:
 		period = sweepPeriod
 	case w.engine.limits.Load().IdleTimeout > 0:
 		period = idleCheckPeriod
 	}
 	return min(period, w.barrierDelay)
+}
+
+// retryDelay grows while nothing happens. A long wait ends with a reply or a new topology, and
+// each wake-up until then takes CPU time from a host that may be overloaded.
+func (w *worker) retryDelay() time.Duration {
+	return min(max((w.now-w.eventAt)/4, retryTick), sweepPeriod)
 }
 
 func (w *worker) sweep() {

@@ -20,7 +20,7 @@ type hurry struct {
 
 // isDue notes that a client is waiting, and reports whether to query the Sentinels now.
 func (h *hurry) isDue(now time.Time) bool {
-	if now.Sub(h.wantedAt) > 2*maxAskGap {
+	if now.Sub(h.wantedAt) > 3*maxAskGap {
 		h.since = now
 	}
 	h.wantedAt = now

@@ -8,8 +8,7 @@ import (
 
 // Uptime reads a monotonic clock. On Linux and macOS, it advances while the machine is suspended.
 func Uptime() time.Duration {
-	var t unix.Timespec
-	_ = unix.ClockGettime(uptimeClock, &t) // fails only for an invalid pointer
+	t := readUptimeClock()
 	return time.Duration(t.Nano())
 }
 
