@@ -180,6 +180,20 @@ func TestProxiesOpenFewConnectionsAfterACrash(t *testing.T) {
 	f.requireFewConnections(f.observe(func(master *site.Host) { f.replaceMaster(master.Crash) }))
 }
 
+// All servers restart, because a master that stops alone is switched over first.
+func TestProxiesOpenFewConnectionsAfterARestart(t *testing.T) {
+	tier.Gate(t)
+	f := startTestFleet(t, 12)
+	o := f.observe(func(*site.Host) {
+		f.StopServers()
+		f.StartMissing()
+	})
+	// The server starts as a replica, and its promotion closes the connections that it has by then.
+	const groupBeforePromotion = 15
+	o.connections -= len(f.proxies) + groupBeforePromotion
+	f.requireFewConnections(o)
+}
+
 func TestSwitchoverKeepsManyBlockedWorkers(t *testing.T) {
 	tier.Gate(t)
 	const hosts, workers, down = 10, 2000, "+sdown master"

@@ -132,7 +132,7 @@ func (s *session) sendTo(u *upstream, r *request, awaited *conn) bool {
 	}
 	if c.owner == s && !c.configure(r.duringBusy) || !c.ready() {
 		r.awaiting = c
-		if c.overdue() {
+		if c.recheckRole(); c.overdue() || c.awaitsPromotion {
 			return s.wait(r, u)
 		}
 		s.park()

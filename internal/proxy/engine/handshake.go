@@ -207,7 +207,7 @@ func (c *conn) verify(duringBusy bool) {
 		})
 	}
 	if u.RequireMaster {
-		check(wrongRole, "ROLE")
+		check(c.checkRole, "ROLE")
 	}
 	if noting := c.connecting && u.mayHaveRestarted && u.Incarnation != ""; noting || len(u.RunIDs) > 0 {
 		check(func(v resp.Value) string {
@@ -233,11 +233,32 @@ func (c *conn) verify(duringBusy bool) {
 	}
 }
 
-func wrongRole(v resp.Value) string {
-	if len(v.Elems) > 0 && v.Elems[0].Str != "master" {
-		return "the server's role is " + v.Elems[0].Str + ", not master"
+// checkRole returns why c must close. A new TLS connection to a replica stays open for some time,
+// because a restarted master is one while it loads its data, and the retries of a fleet would slow that down.
+//
+// Rule: P-57.
+func (c *conn) checkRole(v resp.Value) string {
+	if len(v.Elems) == 0 || v.Elems[0].Str == "master" {
+		return ""
 	}
+	reason := "the server's role is " + v.Elems[0].Str + ", not master"
+	if !c.connecting || !c.sock.Secure() || c.isOptional() || c.worker.now >= c.usedAt+SlowServerTimeout {
+		return reason
+	}
+	c.upstream.failed(reason, "")
+	c.awaitsPromotion = true
+	c.setup++
 	return ""
+}
+
+// recheckRole continues such a handshake when the next connection attempt would be due.
+func (c *conn) recheckRole() {
+	if !c.awaitsPromotion || !c.idle() || c.worker.now < c.upstream.retryAt {
+		return
+	}
+	c.awaitsPromotion, c.handshake.beganAt = false, c.worker.now
+	c.setup--
+	c.verify(false)
 }
 
 func runIDOf(info resp.Value) (id string, found bool) {

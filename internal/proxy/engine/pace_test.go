@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/proxy/engine"
+	"gosentinel/internal/testkit/testbed"
 )
 
 const (
@@ -301,4 +302,32 @@ func TestSlowTLSHandshakeIsNotRepeated(t *testing.T) {
 		s.expectRetry("SET a 1").reply(ok)
 		c.expect(ok)
 	})
+}
+
+// Rule: P-14, P-57.
+func TestRoleIsCheckedAgainWithoutATLSHandshake(t *testing.T) {
+	h, s := start(t, master)
+	var err error
+	h.serverTLS, h.clientTLS, err = testbed.TLS(t.TempDir())
+	require.NoError(t, err)
+	s.role = "slave"
+	// check lets the engine finish one attempt, which takes real time with TLS.
+	check := func() {
+		failures := h.Stats().ConnectFailures
+		h.clock.Add(int64(500 * time.Millisecond))
+		h.await("a check of the role", func() bool { return h.Stats().ConnectFailures > failures })
+	}
+	c := h.connect().send("SET a 1")
+	h.await("a check of the role", func() bool { return h.Stats().ConnectFailures > 0 })
+	for range 4 {
+		check()
+	}
+	c.expectContains("the server's role is slave")
+	require.EqualValues(t, 1, s.dials.Load())
+
+	c.send("SET a 2")
+	s.role = "master"
+	h.advance(500 * time.Millisecond)
+	require.Same(t, s.accepted[0], s.expect("SET a 2").reply(ok).conn)
+	c.expect(ok)
 }
