@@ -41,8 +41,8 @@ func (p *reportPeers) Report(ctx context.Context, address, id string) (*status.R
 	return retryOnce(func() (*status.Report, error) { return asker.Report(ctx, address, id) })
 }
 
-// retryOnce repeats a query that had no reply. After a peer's restart, only a query shows that the
-// idle TLS connection to it is closed.
+// retryOnce repeats a query that had no reply. After a peer's host has rebooted, only a query
+// shows that the idle connection to it is gone.
 func retryOnce[T any](query func() (T, error)) (T, error) {
 	reply, err := query()
 	if err == nil || survey.Code(err) != "" {

@@ -9,6 +9,7 @@ import (
 
 	"gosentinel/internal/proxy/sockets"
 	"gosentinel/internal/rules/blocked"
+	"gosentinel/internal/sys/platform"
 	"gosentinel/internal/wire/resp"
 )
 
@@ -61,7 +62,7 @@ func (p *pool) open(l lane, duringBusy bool) *conn {
 	if backingOff && !(duringBusy && strings.HasPrefix(u.rejection, "-BUSY ")) || !u.Addr.IsValid() || u.pace.handshakes >= maxConnecting {
 		return nil
 	}
-	if l == dedicated && !duringBusy && !u.pace.admitsDedicated(w.now) {
+	if l == dedicated && !duringBusy && !u.pace.admitsDedicated(w.now, w.roundTrip) {
 		return nil
 	}
 	sock, err := w.engine.options.Dial(u.Addr)
@@ -108,7 +109,7 @@ func (c *conn) timeOutHandshake() {
 		c.worker.outdated = true
 		return
 	}
-	c.fail("no reply within "+connectTimeout.String(), "")
+	c.fail("no reply within "+limit.String(), "")
 }
 
 // endHandshake is called once for each connection that open has returned.
@@ -152,7 +153,8 @@ func (c *conn) expect(raw []byte, check func(reply []byte)) {
 		}
 		if c.connecting {
 			c.endHandshake()
-			c.upstream.pace.succeeded(c.worker.now, c.handshake, c.worker.random)
+			c.worker.roundTrip = platform.MinRoundTrip(c.sock.Descriptor())
+			c.upstream.pace.succeeded(c.worker.now, c.worker.roundTrip, c.handshake, c.worker.random)
 			c.upstream.connected()
 		}
 		c.worker.changed = true

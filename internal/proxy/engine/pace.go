@@ -16,6 +16,10 @@ const (
 	paceMemory = time.Second
 	// maxPaceDelay bounds the effect of a single slow handshake.
 	maxPaceDelay = 10 * time.Second
+	// handshakeTrips are the round trips of TCP, TLS and the login.
+	handshakeTrips = 3
+	// handshakeCost is a server's time for a TLS handshake with OpenSSL 3.0.
+	handshakeCost = 7 * time.Millisecond
 )
 
 // pace limits the connections that a worker opens to one node. It never delays a shared connection
@@ -23,9 +27,9 @@ const (
 type pace struct {
 	handshakes int // in progress
 	dedicated  int // those of them that are for dedicated connections
-	// window is the limit for dedicated, if that is more than one.
+	// window is the limit for dedicated. It is 0 until one has succeeded since the last idle period.
 	window  float64
-	fastest time.Duration // of the dedicated handshakes since the last idle period
+	fastest time.Duration // the shortest time for which one of those has waited for the server
 	endedAt time.Duration // of the latest handshake
 
 	popsAt   time.Duration // the earliest time to connect for a blocking command that can poll instead
@@ -41,15 +45,21 @@ type handshake struct {
 
 // limit starts again at one after an idle period, because the other proxies may be starting too.
 func (p *pace) limit(now time.Duration) float64 {
-	if p.handshakes == 0 && now > p.endedAt+paceMemory {
+	if p.handshakes == 0 && now > max(p.endedAt, p.popsAt)+paceMemory {
 		p.window, p.fastest = 0, 0
 	}
 	return max(1, p.window)
 }
 
 // admitsDedicated reports whether a dedicated connection may be opened for a client that cannot work without it.
-func (p *pace) admitsDedicated(now time.Duration) bool {
-	if float64(p.dedicated+1) <= p.limit(now) {
+func (p *pace) admitsDedicated(now, roundTrip time.Duration) bool {
+	limit := p.limit(now)
+	if p.window == 0 {
+		// Subscribers miss messages while they wait, so they start with as many handshakes as a
+		// server can do in the time that one spends on the network.
+		limit += float64(handshakeTrips*roundTrip) / float64(handshakeCost)
+	}
+	if float64(p.dedicated+1) <= limit {
 		return true
 	}
 	p.popsAt = max(p.popsAt, now+2*sweepPeriod) // this client gets the next turn
@@ -83,8 +93,8 @@ func (p *pace) end(now time.Duration, h handshake) {
 
 // succeeded adapts the pace to the duration of a handshake. The delays are random, so that the proxies
 // do not return together.
-func (p *pace) succeeded(now time.Duration, h handshake, random *rand.Rand) {
-	took := now - h.beganAt
+func (p *pace) succeeded(now, roundTrip time.Duration, h handshake, random *rand.Rand) {
+	took := max(now-h.beganAt-handshakeTrips*roundTrip, 0) // distance is no load
 	after := func(least, most time.Duration) time.Duration {
 		least, most = min(least, maxPaceDelay/2), min(most, maxPaceDelay)
 		return now + least + time.Duration(random.Int64N(int64(most-least)+1))
@@ -99,7 +109,7 @@ func (p *pace) succeeded(now time.Duration, h handshake, random *rand.Rand) {
 		return
 	}
 	// 3. The duration grows with the window. The fastest handshake is the base, because a smaller
-	// window would not make a distant server or a slow disk any faster.
+	// window would not make a slow disk any faster.
 	took = max(took, time.Microsecond)
 	if p.fastest == 0 || took < p.fastest {
 		p.fastest = took

@@ -182,24 +182,39 @@ func TestPacedCommandBlocksWhenItsTurnComes(t *testing.T) {
 // Rule: P-125.
 func TestPollReturnsTheServersError(t *testing.T) {
 	const wrongType = "-WRONGTYPE Operation against a key holding the wrong kind of value\r\n"
-	h, s, c, poll := startPaced(t, master, "BLPOP a 0", "BLPOP a 0.010")
+	_, s, c, poll := startPaced(t, master, "BLPOP a 0", "BLPOP a 0.010")
 	poll.reply(array(wrongType))
 	c.expect(wrongType)
-
-	s.scripted["BLPOP b"] = noPerm
-	c.send("BLPOP b 0")
-	h.advance(firstPollDelay)
-	c.expect(noPerm)
 	c.roundTrip(s, "SET a 1")
 }
 
 // Rule: P-125.
-func TestPollIsRepeatedIfItsTransactionFails(t *testing.T) {
-	h, s, c, poll := startPaced(t, master, "BLPOP a 0", "BLPOP a 0.010")
-	poll.reply("-EXECABORT Transaction discarded because of: " + readOnly[1:])
-	c.expectNothing()
-	h.advance(pollPeriod)
-	s.expect("EXEC BLPOP a 0.010").reply(array(ok))
+func TestCommandThatAFullServerRefusesToQueueGetsAConnection(t *testing.T) {
+	h, s := startOverloaded(t, master)
+	s.scripted["BLPOP a 0.010"] = "-OOM command not allowed when used memory > 'maxmemory'.\r\n"
+	c := h.connect().send("BLPOP a 0")
+	h.advance(firstPollDelay)
+	s.expect("BLPOP a 0").reply(ok)
+	c.expect(ok)
+}
+
+// Rule: P-125.
+func TestCommandGetsAConnectionIfItsTransactionFails(t *testing.T) {
+	_, s, c, poll := startPaced(t, master, "BLPOP a 0", "BLPOP a 0.010")
+	poll.reply("-EXECABORT Transaction discarded because of: " + noPerm[1:])
+	s.expect("BLPOP a 0").reply(ok)
+	c.expect(ok)
+}
+
+// Rule: P-72, P-125.
+func TestPollFollowsARedirection(t *testing.T) {
+	h, s := startOverloaded(t, cluster)
+	next := h.newServer()
+	h.update(clusterOf([]engine.Node{h.node(s), h.node(next)}, func(slot int) int { return max(0, 1-slot) }))
+	s.scripted["BLPOP a 0.010"] = moved(slotOfA, next)
+	c := h.connect().send("BLPOP a 0")
+	h.advance(firstPollDelay)
+	next.expect("BLPOP a 0").reply(ok)
 	c.expect(ok)
 }
 
@@ -207,13 +222,9 @@ func TestPollIsRepeatedIfItsTransactionFails(t *testing.T) {
 func TestUserWithoutMultiNeverPolls(t *testing.T) {
 	h, s := startOverloaded(t, master)
 	s.scripted["MULTI"] = noPerm
-	h.connect().send("BLPOP forever 0")
-	h.connect().send("BLPOP soon 1")
+	h.connect().send("BLPOP a 0")
 	h.advance(firstPollDelay)
-	s.expect("BLPOP soon 1")
-	s.expectNothing()
-	h.advance(10 * time.Second)
-	s.expect("BLPOP forever 0")
+	s.expect("BLPOP a 0")
 }
 
 // Rule: P-125.

@@ -35,7 +35,7 @@ const (
 // canPoll excludes XREAD with "$", which would miss the entries between two polls, and a timeout that
 // the server may reject, because a poll replaces it.
 func (r *request) canPoll() bool {
-	if r.blocks != blocksForever && r.blocks != blocksWithTimeout || len(r.raw) > maxSharedRequest {
+	if r.blocks != blocksForever && r.blocks != blocksWithTimeout || len(r.raw) > maxSharedRequest || r.pollFailed {
 		return false
 	}
 	if r.pollAt != 0 {
@@ -54,8 +54,8 @@ func (s *session) isPaced(u *upstream, r *request) bool {
 		return false
 	}
 	p := u.poolFor(s.identity)
-	if p.polls == pollsDenied && r.blocks == blocksWithTimeout {
-		return false // only a server can end it in time
+	if p.polls == pollsDenied {
+		return false
 	}
 	if c := p.take(s); c != nil {
 		s.adopt(c)
@@ -70,7 +70,7 @@ func (s *session) pollIsDue(u *upstream, r *request) bool {
 	if r.pollAt == 0 {
 		r.pollAt = now + firstPollDelay
 	}
-	isDue := now >= r.pollAt && u.poolFor(s.identity).polls != pollsDenied
+	isDue := now >= r.pollAt
 	if !isDue && u.lastError == "" {
 		s.deadline = 0 // it is blocked, not held
 	}
@@ -110,13 +110,16 @@ func (r *request) beginPoll(now time.Duration) []byte {
 // is the command's result.
 func (s *session) endPoll(r *request) (isResult bool) {
 	opened, reply, _ := bytes.Cut(r.reply[:r.lastReply], []byte("\n"))
-	isResult = true
-	if hasPrefix(reply, replyQueued) {
+	switch {
+	case isError(opened): // the server has executed the command on its own
+		isResult, r.conn.pool.polls = true, pollsUntested
+	case hasPrefix(reply, replyQueued):
 		reply, isResult = bytes.CutPrefix(r.reply[r.lastReply:], []byte("*1\r\n"))
+	default:
+		isResult = s.temporary(reply) // it is repeated as after any other refusal
 	}
-	if !isResult || isError(opened) {
-		r.conn.pool.polls = pollsUntested
-	}
+	// Other errors may concern only transactions. A full server refuses them, but still allows pops.
+	r.pollFailed = !isResult
 	if isNull(reply) {
 		// Inside MULTI, BLMOVE has another kind of null than at its timeout.
 		reply, isResult = []byte(s.nullArray()), r.timedOut(s.worker.now)

@@ -46,6 +46,7 @@ type request struct {
 	asking     bool
 
 	isPoll      bool // it is in flight inside a MULTI of the proxy; see poll.go
+	pollFailed  bool // the server has refused that, so it needs a connection of its own
 	paced       bool // it has had its turn in the window of unconfirmed writes
 	suspect     bool // the server stopped responding when it was sent
 	counted     bool // in worker.inflightWrites

@@ -60,7 +60,8 @@ type worker struct {
 	lostLanes         []lostLane
 	conns             []*conn
 	connecting        int
-	restoring         int // sessions whose subscriptions or tracking are not in place
+	roundTrip         time.Duration // of the latest connection, as an estimate for a new master
+	restoring         int           // sessions whose subscriptions or tracking are not in place
 
 	inflightWrites int  // sent, and not yet released or discarded
 	finishing      bool // see Engine.FinishWrites

@@ -116,6 +116,7 @@ func (t *tracking) mustStayAwake() bool {
 func (l *loop) checkDormancy(ctx context.Context) {
 	hasOriginal := slices.ContainsFunc(l.sentinels, func(s *sentinel) bool { return s.original })
 	isNeeded := l.mustStayAwake() || hasOriginal || l.mayBeIsolated()
+	isNeeded = isNeeded || !l.dormancy.isDormant() && l.probe.isUndecided()
 	if isNeeded {
 		l.wake(ctx)
 	}

@@ -37,6 +37,7 @@ type masterProbe struct {
 	master   string // the name for which the results hold
 	dueAt    time.Time
 	running  chan error // has room for one; nil while no probe is running
+	passed   bool       // one has succeeded for this master
 	failures int
 	problem  string // the error to report; "" = none
 }
@@ -70,7 +71,7 @@ func (p *masterProbe) advance(now time.Time, master string, probe func() error) 
 
 func (p *masterProbe) record(now time.Time, err error) {
 	if err == nil {
-		*p = masterProbe{master: p.master, dueAt: now.Add(masterProbePeriod)}
+		*p = masterProbe{master: p.master, dueAt: now.Add(masterProbePeriod), passed: true}
 		return
 	}
 	p.running = nil
@@ -81,6 +82,9 @@ func (p *masterProbe) record(now time.Time, err error) {
 		p.problem = text[:min(len(text), maxMasterErrorBytes)]
 	}
 }
+
+// isUndecided reports whether a new master has neither passed a probe nor been reported.
+func (p *masterProbe) isUndecided() bool { return p.master != "" && !p.passed && p.problem == "" }
 
 // probeMaster advances the probe. It repeats the announcement after each failure, which also covers
 // a Sentinel that has reconnected and a reload that has replaced the name.

@@ -83,7 +83,7 @@ func TestNewMasterIsTestedAfterItsClientsHaveConnected(t *testing.T) {
 			if probe.running != nil && probed == 0 {
 				probed = waited
 			}
-			if login.begin(now, subject) && loggedIn == 0 {
+			if login.begin(now, subject, false) && loggedIn == 0 {
 				loggedIn = waited
 			}
 		}
@@ -98,6 +98,10 @@ func TestNewMasterIsTestedAfterItsClientsHaveConnected(t *testing.T) {
 	probed, loggedIn = untilTests(subject)
 	require.Greater(t, min(probed, loggedIn), 5*time.Second)
 	require.LessOrEqual(t, max(probed, loggedIn), masterProbePeriod+time.Second)
+
+	require.True(t, probe.isUndecided(), "the proxy must not become dormant yet")
+	probe.record(now, nil)
+	require.False(t, probe.isUndecided())
 
 	subject.password = "rotated"
 	_, loggedIn = untilTests(subject)

@@ -52,18 +52,19 @@ func (l *loop) checkLogin(ctx context.Context) {
 		return
 	}
 	subject := loginSubject{master.Sync.Lineage, master.Sync.User, master.Sync.Password}
-	if c.begin(time.Now(), subject) {
+	if c.begin(time.Now(), subject, l.dormancy.isDormant()) {
 		go func() { c.results <- confirmOn(ctx, l.keys, &master) }()
 	}
 }
 
-// begin reports whether a test is due, and then records its start.
-func (c *loginCheck) begin(now time.Time, subject loginSubject) bool {
+// begin reports whether a test is due, and then records its start. A dormant proxy calls it at a
+// random time already.
+func (c *loginCheck) begin(now time.Time, subject loginSubject, isDormant bool) bool {
 	hasNewLogin := subject.user != c.subject.user || subject.password != c.subject.password
 	switch {
 	case c.refusal != "", hasNewLogin, c.startedAt.IsZero():
 		c.dueAt = c.startedAt.Add(loginRecheck)
-	case subject.master != c.subject.master:
+	case subject.master != c.subject.master && !isDormant:
 		c.dueAt = afterFailover(now)
 	}
 	c.subject = subject

@@ -64,7 +64,10 @@ func (w *Waiter) Open(ownThread bool) (err error) {
 		if w.watcher, err = Open(1, false); err != nil {
 			return err
 		}
-		w.watch(true)
+		if err = w.watcher.Add(w.poll.fd, unix.EPOLLIN, NoSocket); err != nil {
+			return err
+		}
+		w.isWatched = true
 	}
 	if w.event, err = unix.Eventfd(0, unix.EFD_CLOEXEC|unix.EFD_NONBLOCK); err != nil {
 		return os.NewSyscallError("eventfd2", err)
@@ -137,14 +140,18 @@ func (w *Waiter) sleep() ([]unix.EpollEvent, error) {
 	}
 }
 
-// watch ends the watcher's subscription while the Waiter is busy, because each event would wake a second thread.
+// watch mutes the watcher while the Waiter is busy, because each event would wake a second thread.
+// Removing the poll instead would make the kernel visit all of its sockets when it is added again.
 func (w *Waiter) watch(isWanted bool) {
-	switch {
-	case isWanted == w.isWatched:
-	case isWanted:
-		w.isWatched = w.watcher.Add(w.poll.fd, unix.EPOLLIN, NoSocket) == nil // blocking works too
-	default:
-		w.isWatched = w.watcher.Remove(w.poll.fd) != nil
+	if isWanted == w.isWatched {
+		return
+	}
+	event := unix.EpollEvent{Events: unix.EPOLLET}
+	if isWanted {
+		event.Events |= unix.EPOLLIN
+	}
+	if w.watcher.control(unix.EPOLL_CTL_MOD, w.poll.fd, &event) == nil { // either way of waiting works
+		w.isWatched = isWanted
 	}
 }
 

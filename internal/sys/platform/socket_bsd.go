@@ -7,6 +7,7 @@ import (
 	"math"
 	"net"
 	"os"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -40,6 +41,9 @@ func ListenUnix(path string, mode fs.FileMode) (net.Listener, error) {
 
 // LimitBackoff does nothing on this system, which has no such limit for one socket.
 func LimitBackoff(int) {}
+
+// MinRoundTrip is unknown on this system.
+func MinRoundTrip(int) time.Duration { return 0 }
 
 // ReadAcks has no result on this system, which does not report the time of the last acknowledgement.
 func ReadAcks(int) Acks { return Acks{Unavailable: true} }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"math"
 	"net"
 	"syscall"
 	"time"
@@ -54,6 +55,16 @@ const tcpRTOMaxMS = 44
 // that. Without SetSendTimeout, the kernel then uses up its retries in about 15 s.
 func LimitBackoff(fd int) {
 	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, tcpRTOMaxMS, int(MaxRetransmitGap.Milliseconds()))
+}
+
+// MinRoundTrip returns the shortest round trip of a TCP connection, or 0 if that is unknown. It shows the
+// distance to the other host, whose kernel responds however busy the server process is.
+func MinRoundTrip(fd int) time.Duration {
+	info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
+	if err != nil || info.Min_rtt == math.MaxUint32 {
+		return 0
+	}
+	return time.Duration(info.Min_rtt) * time.Microsecond
 }
 
 // ReadAcks reads the state of an established TCP connection.
