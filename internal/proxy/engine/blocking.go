@@ -119,7 +119,7 @@ func (c *conn) unblock() {
 		return // its reply can still arrive
 	}
 	through := c.pool.sharedConn(writeLane, false)
-	if through == nil {
+	if through == nil || through.awaitsPromotion {
 		return
 	}
 	if !through.ready() {

@@ -29,7 +29,14 @@ func timeoutMillis(args [][]byte) float64 {
 	return seconds * 1000
 }
 
-// waitedMillis returns the time since r was last sent.
+// startTimeout makes the wait for a connection count towards the timeout of a blocking command.
+func (r *request) startTimeout(now time.Duration) {
+	if r.sentAt == 0 {
+		r.sentAt = now
+	}
+}
+
+// waitedMillis returns the time since r was last sent, or since startTimeout.
 func (r *request) waitedMillis(now time.Duration) float64 {
 	return float64((now - r.sentAt).Milliseconds())
 }
@@ -46,12 +53,12 @@ func (r *request) wouldRestartTimeout(now time.Duration) bool {
 	return r.blocks == blocksOpaquely && r.wait == nil && now >= r.sentAt+stallTime
 }
 
-// remaining returns the bytes with which r is sent now. A blocking command that has been sent before
+// remaining returns the bytes with which r is sent now. A blocking command that has already waited
 // gets what is left of its timeout, because clients set their read timeout just above the whole.
 //
 // Rule: P-44.
 func (r *request) remaining(now time.Duration) []byte {
-	if r.blocks != blocksWithTimeout || r.conn == nil {
+	if r.blocks != blocksWithTimeout || r.sentAt == 0 {
 		return r.raw
 	}
 	args := resp.FirstWords(r.raw, len(r.raw))

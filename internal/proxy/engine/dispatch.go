@@ -250,6 +250,7 @@ func (s *session) unconnected(u *upstream, r *request) bool {
 	case u.hasOverdueHandshake():
 		return s.wait(r, u)
 	}
+	r.startTimeout(s.worker.now)
 	s.park() // other connections are being opened, and each has a timeout
 	return false
 }

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -62,7 +63,7 @@ func (p *pool) open(l lane, duringBusy bool) *conn {
 	if backingOff && !(duringBusy && strings.HasPrefix(u.rejection, "-BUSY ")) || !u.Addr.IsValid() || u.pace.handshakes >= maxConnecting {
 		return nil
 	}
-	if l == dedicated && !duringBusy && !u.pace.admitsDedicated(w.now, w.roundTrip) {
+	if l == dedicated && !duringBusy && !u.pace.admitsDedicated(w.now, cmp.Or(u.roundTrip, w.views[u.endpoint].roundTrip)) {
 		return nil
 	}
 	sock, err := w.engine.options.Dial(u.Addr)
@@ -119,6 +120,16 @@ func (c *conn) endHandshake() {
 	c.upstream.pace.end(c.worker.now, c.handshake)
 }
 
+// measureHandshake passes the duration of a successful handshake to the pace.
+func (c *conn) measureHandshake() {
+	w, u := c.worker, c.upstream
+	u.roundTrip = platform.MinRoundTrip(c.sock.Descriptor())
+	if !u.isMember {
+		w.views[u.endpoint].roundTrip = u.roundTrip
+	}
+	u.pace.succeeded(w.now, u.roundTrip, c.handshake, w.random)
+}
+
 func (u *upstream) hasOverdueHandshake() bool {
 	return slices.ContainsFunc(u.worker.conns, func(c *conn) bool { return c.upstream == u && c.overdue() })
 }
@@ -153,8 +164,7 @@ func (c *conn) expect(raw []byte, check func(reply []byte)) {
 		}
 		if c.connecting {
 			c.endHandshake()
-			c.worker.roundTrip = platform.MinRoundTrip(c.sock.Descriptor())
-			c.upstream.pace.succeeded(c.worker.now, c.worker.roundTrip, c.handshake, c.worker.random)
+			c.measureHandshake()
 			c.upstream.connected()
 		}
 		c.worker.changed = true
@@ -258,7 +268,8 @@ func (c *conn) recheckRole() {
 	if !c.awaitsPromotion || !c.idle() || c.worker.now < c.upstream.retryAt {
 		return
 	}
-	c.awaitsPromotion, c.handshake.beganAt = false, c.worker.now
+	c.awaitsPromotion = false
+	c.handshake.beganAt += c.worker.now - c.progressAt // the wait is no sign of load
 	c.setup--
 	c.verify(false)
 }

@@ -159,7 +159,7 @@ func TestPollKeepsALargeElementWhole(t *testing.T) {
 // Rule: P-125.
 func TestPacedCommandEndsAtItsTimeout(t *testing.T) {
 	const poll = "BLMOVE a b LEFT LEFT 0.010"
-	h, s, c, first := startPaced(t, master, "BLMOVE a b LEFT LEFT 0.5", poll)
+	h, s, c, first := startPaced(t, master, "BLMOVE a b LEFT LEFT 0.6", poll)
 	first.reply(array(null))
 	h.advance(400 * time.Millisecond)
 	s.expectNothing()
@@ -175,7 +175,7 @@ func TestPacedCommandBlocksWhenItsTurnComes(t *testing.T) {
 	h, s, c, poll := startPaced(t, master, "BLPOP a 60", "BLPOP a 0.010")
 	poll.reply(array(nullArray))
 	h.advance(10 * time.Second)
-	s.expect("BLPOP a 50.000").reply(ok)
+	s.expect("BLPOP a 49.900").reply(ok)
 	c.expect(ok)
 }
 
@@ -225,6 +225,24 @@ func TestUserWithoutMultiNeverPolls(t *testing.T) {
 	h.connect().send("BLPOP a 0")
 	h.advance(firstPollDelay)
 	s.expect("BLPOP a 0")
+}
+
+// Rule: P-44, P-124.
+func TestWaitForAConnectionCountsTowardsTheTimeout(t *testing.T) {
+	h, s := start(t, master)
+	s.scripted["MULTI"] = noPerm
+	s.intercept(dedicatedHandshake)
+	h.connect().send("BLPOP a 0")
+	first := s.expect(dedicatedHandshake)
+	h.connect().send("BLPOP b 1")
+	h.advance(firstPollDelay)
+	h.connect().send("BLPOP c 1")
+	h.advance(100 * time.Millisecond)
+	delete(s.scripted, dedicatedHandshake)
+	first.proceed()
+	s.expect("BLPOP a 0")
+	s.expect("BLPOP b 0.800")
+	s.expect("BLPOP c 0.900")
 }
 
 // Rule: P-125.

@@ -69,6 +69,7 @@ func (s *session) pollIsDue(u *upstream, r *request) bool {
 	now := s.worker.now
 	if r.pollAt == 0 {
 		r.pollAt = now + firstPollDelay
+		r.startTimeout(now)
 	}
 	isDue := now >= r.pollAt
 	if !isDue && u.lastError == "" {

@@ -30,6 +30,7 @@ type view struct {
 	masters   []*upstream // those that are not on standby, ordered by ID
 	reachable func(node int) bool
 	sharded   bool
+	roundTrip time.Duration // to the node that was connected last, as an estimate for a new one
 	// generation counts the changes after which a request may take another path.
 	generation uint64
 }
@@ -60,8 +61,7 @@ type worker struct {
 	lostLanes         []lostLane
 	conns             []*conn
 	connecting        int
-	roundTrip         time.Duration // of the latest connection, as an estimate for a new master
-	restoring         int           // sessions whose subscriptions or tracking are not in place
+	restoring         int // sessions whose subscriptions or tracking are not in place
 
 	inflightWrites int  // sent, and not yet released or discarded
 	finishing      bool // see Engine.FinishWrites

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"gosentinel/internal/proxy/engine"
@@ -120,6 +121,10 @@ func (l *shards) probeMasters(ctx context.Context) {
 		l.probes[n.Name] = cmp.Or(previous[n.Name], first)
 		l.probes[n.Name].advance(now, n.Name, func() error { return readiness.checkServers(ctx, []engine.Node{n}, masterProbeTimeout) })
 	}
+}
+
+func (l *shards) hasUndecidedProbe() bool {
+	return slices.ContainsFunc(l.published, func(n engine.Node) bool { return l.probes[n.Name] != nil && l.probes[n.Name].isUndecided() })
 }
 
 // failedProbe returns the probe of the first master that has a problem, or the zero value.

@@ -111,7 +111,7 @@ func (l *shards) run(ctx context.Context) {
 }
 
 func (l *shards) tick(ctx context.Context) {
-	l.dormancy.sleep(l.mustStayAwake())
+	l.dormancy.sleep(l.mustStayAwake() || l.hasUndecidedProbe())
 	l.checkLockout(engine.Now())
 	if l.dormancy.isDormant() && time.Since(l.lookedAt) < pollPeriod {
 		return
