@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +17,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/logging"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
 
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/site"
@@ -29,6 +32,9 @@ const (
 	hostPace = 100 * time.Millisecond
 	// settledWrites take 2 s, so that the connections that a proxy opens after writes have resumed are counted too.
 	settledWrites = 20
+
+	// mostUnconfined is the largest fleet that leaves the group enough of two cores.
+	mostUnconfined = 30
 
 	connectionsPerProxy = 3
 	// groupConnections is the allowance for the Sentinels, their embedded proxies, the supervisors, the replicas and the test.
@@ -67,12 +73,34 @@ func (f *fleet) grow(n int) {
 			proxy := f.StartLocalProxy()
 			f.proxies, o.Connect = append(f.proxies, proxy), proxy.Connect
 		}
+		if n > mostUnconfined {
+			f.confineProxies()
+		}
 		time.Sleep(rand.N(hostPace)) // independent hosts do not write in step
 		w := testbed.StartWriter(o)
 		f.t.Cleanup(w.Abort)
 		f.writers = append(f.writers, w)
 	}
 	f.awaitWrites()
+}
+
+// confineProxies moves all proxies to one core. Real application hosts do not take the group's CPU.
+func (f *fleet) confineProxies() {
+	var allowed, last unix.CPUSet
+	require.NoError(f.t, unix.SchedGetaffinity(0, &allowed))
+	for core := 0; allowed.Count() > 0; core++ {
+		allowed.Clear(core)
+		last.Zero()
+		last.Set(core)
+	}
+	for _, proxy := range f.proxies {
+		threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", proxy.PID))
+		require.NoError(f.t, err)
+		for _, thread := range threads {
+			id, _ := strconv.Atoi(thread.Name())
+			_ = unix.SchedSetaffinity(id, &last) // the thread may have ended
+		}
+	}
 }
 
 // unusedConnection is for a writer whose library has its own connections.

@@ -14,6 +14,7 @@ import (
 // LocalProxy is the proxy of an application host.
 type LocalProxy struct {
 	URL *url.URL // from clients/app-url
+	PID int
 }
 
 // StartLocalProxy runs the file from init on the test's own host, and waits until it accepts writes.
@@ -37,8 +38,9 @@ func (s *Site) StartLocalProxy() LocalProxy {
 		}
 	}
 	clients.Write(name+".conf", strings.NewReplacer(addresses...).Replace(clients.Read(file)))
-	_, err = s.Bed.Program(name, s.Bed.Programs.Ours, "proxy", clients.Path(name+".conf"))
+	process, err := s.Bed.Program(name, s.Bed.Programs.Ours, "proxy", clients.Path(name+".conf"))
 	require.NoError(s.t, err)
+	p.PID = process.PID()
 	s.Await(func() error {
 		c, err := p.Connect()
 		if err != nil {
