@@ -96,3 +96,10 @@ func TestCloseEndsAConnWithUnreadReplies(t *testing.T) {
 		require.ErrorIs(t, c.Err(), net.ErrClosed)
 	})
 }
+
+func TestCheckTurnsOnlyAnErrorReplyIntoAnError(t *testing.T) {
+	_, err := Check(resp.Err("NOAUTH Authentication required."))
+	require.Equal(t, "NOAUTH", Code(fmt.Errorf("host: %w", err)))
+	_, err = Check(resp.Str("NOAUTH is only text here"))
+	require.NoError(t, err)
+}
