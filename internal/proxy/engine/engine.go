@@ -75,6 +75,7 @@ type Engine struct {
 	turn               atomic.Uint32
 	wrote              atomic.Bool
 	received           atomic.Bool
+	unreachable        atomic.Value // the name of a node; see Unreachable
 	unsettled          atomic.Int64 // workers that may still be moving subscriptions after a layout change
 
 	commands catalogSource
@@ -169,6 +170,13 @@ func (e *Engine) SetLimits(l Limits) {
 
 // Wrote reports whether a write was sent or in flight since the previous call.
 func (e *Engine) Wrote() bool { return e.wrote.Swap(false) }
+
+// Unreachable returns the latest node to which a connection has failed since the previous call, or "".
+// A server that is only slow or is still a replica does not count.
+func (e *Engine) Unreachable() string {
+	name, _ := e.unreachable.Swap("").(string)
+	return name
+}
 
 // Accept serves a new client.
 //

@@ -71,6 +71,7 @@ func (p *pool) open(l lane, duringBusy bool) *conn {
 		u.outage.observe(w.now)
 	}
 	if err != nil {
+		u.noteUnreachable()
 		u.failed(err.Error(), "")
 		return nil
 	}
@@ -100,6 +101,7 @@ func (c *conn) timeOutHandshake() {
 	switch {
 	case !c.sock.Connected():
 		c.upstream.outage.observe(c.worker.now)
+		c.upstream.noteUnreachable()
 	case c.isRetry:
 		limit = SlowServerTimeout // a server that is always this slow could otherwise never be used
 	case c.sock.Secure():

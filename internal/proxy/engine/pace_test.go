@@ -330,6 +330,7 @@ func TestSlowTLSHandshakeIsNotRepeated(t *testing.T) {
 		h.advance(500 * time.Millisecond) // this connection may hang although the server does not
 		s.expectRetry("SET a 1").reply(ok)
 		c.expect(ok)
+		require.Empty(t, h.Unreachable(), "a probe would add to the load")
 	})
 }
 
@@ -359,4 +360,15 @@ func TestRoleIsCheckedAgainWithoutATLSHandshake(t *testing.T) {
 	h.advance(500 * time.Millisecond)
 	require.Same(t, s.accepted[0], s.expect("SET a 2").reply(ok).conn)
 	c.expect(ok)
+}
+
+// Rule: O-132.
+func TestNodeThatRefusesConnectionsIsNamedOnce(t *testing.T) {
+	h, s := start(t, master)
+	require.Empty(t, h.Unreachable())
+	s.crash()
+	h.connect().send("SET a 1")
+	h.await("a failed connection", func() bool { return h.Stats().ConnectFailures > 0 })
+	require.Equal(t, h.node(s).Name, h.Unreachable())
+	require.Empty(t, h.Unreachable())
 }

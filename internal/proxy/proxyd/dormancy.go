@@ -184,6 +184,7 @@ func (l *loop) checkMaster(ctx context.Context) {
 		l.checkLogin(ctx)
 	}
 	if isDue || l.probe.running != nil {
+		l.probe.hurry(l.engine.Unreachable())
 		l.probeMaster(ctx)
 	}
 }

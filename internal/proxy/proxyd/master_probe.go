@@ -84,6 +84,13 @@ func (p *masterProbe) record(now time.Time, err error) {
 	}
 }
 
+// hurry starts the first probe of a new master now, if clients cannot connect to it. Such a master has no load to fear.
+func (p *masterProbe) hurry(unreachable string) {
+	if p.master == unreachable && p.isUndecided() && p.failures == 0 {
+		p.dueAt = time.Time{}
+	}
+}
+
 // isUndecided reports whether a new master has neither passed a probe nor been reported.
 func (p *masterProbe) isUndecided() bool { return p.master != "" && !p.passed && p.problem == "" }
 
@@ -106,7 +113,7 @@ func (l *loop) probeMaster(ctx context.Context) {
 
 // probeMasters advances a probe for each master of a cluster. The connections that poll the nodes
 // stay open, so they do not show that a master refuses new ones.
-func (l *shards) probeMasters(ctx context.Context) {
+func (l *shards) probeMasters(ctx context.Context, unreachable string) {
 	readiness, now := monitor{tracking: &l.tracking}, time.Now()
 	previous := l.probes
 	l.probes = map[string]*masterProbe{}
@@ -119,6 +126,7 @@ func (l *shards) probeMasters(ctx context.Context) {
 			first = &masterProbe{master: n.Name, dueAt: afterFailover(now)}
 		}
 		l.probes[n.Name] = cmp.Or(previous[n.Name], first)
+		l.probes[n.Name].hurry(unreachable)
 		l.probes[n.Name].advance(now, n.Name, func() error { return readiness.checkServers(ctx, []engine.Node{n}, masterProbeTimeout) })
 	}
 }

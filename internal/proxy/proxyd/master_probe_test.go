@@ -107,3 +107,23 @@ func TestNewMasterIsTestedAfterItsClientsHaveConnected(t *testing.T) {
 	_, loggedIn = untilTests(subject)
 	require.Equal(t, time.Second, loggedIn)
 }
+
+// Rule: O-132.
+func TestNewMasterThatClientsCannotReachIsProbedImmediately(t *testing.T) {
+	now := time.Unix(1, 0)
+	p := masterProbe{master: "former"}
+	p.advance(now, "new", nil)
+	starts := func(unreachable string) bool {
+		p.hurry(unreachable)
+		p.advance(now, "new", func() error { return nil })
+		return p.running != nil
+	}
+	require.False(t, starts(""))
+	require.False(t, starts("former"))
+	require.True(t, starts("new"))
+	p.record(now, errors.New("refused"))
+	require.False(t, starts("new"), "a repeat keeps its period")
+
+	p.record(now, nil)
+	require.False(t, starts("new"), "so does the probe of a master that has passed one")
+}

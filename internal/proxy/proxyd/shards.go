@@ -118,7 +118,7 @@ func (l *shards) tick(ctx context.Context) {
 	}
 	l.look(ctx)
 	if !l.dormancy.isDormant() {
-		l.probeMasters(ctx)
+		l.probeMasters(ctx, l.engine.Unreachable())
 	}
 }
 

@@ -103,11 +103,11 @@ func TestProxyOfARemovedClusterHostRefusesClients(t *testing.T) {
 func TestProbesFollowTheMasters(t *testing.T) {
 	l := newShards(&Settings{}, &keys{}, slog.New(slog.DiscardHandler))
 	l.published = []engine.Node{{Name: "stays"}, {Name: "demoted"}, {Name: "leaves"}}
-	l.probeMasters(t.Context())
+	l.probeMasters(t.Context(), "")
 	kept := l.probes["stays"]
 	kept.dueAt = time.Now().Add(time.Hour)
 	l.published = []engine.Node{{Name: "stays"}, {Name: "demoted", Standby: true}}
-	l.probeMasters(t.Context())
+	l.probeMasters(t.Context(), "")
 	require.Len(t, l.probes, 1)
 	require.Same(t, kept, l.probes["stays"])
 }
