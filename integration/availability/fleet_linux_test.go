@@ -29,6 +29,8 @@ var switchovers = flag.Int("switchovers", 5, "the number of switchovers in each 
 var mostHosts = flag.Int("most-hosts", 100, "the number of application hosts in the last row of BenchmarkApplicationHosts")
 
 const (
+	masterDown = "+sdown master"
+
 	hostPace = 100 * time.Millisecond
 	// settledWrites take 2 s, so that the connections that a proxy opens after writes have resumed are counted too.
 	settledWrites = 20
@@ -54,6 +56,7 @@ type outcome struct {
 	pause       time.Duration // the longest of any writer
 	failures    []testbed.Attempt
 	connections int // that the master accepted
+	downs       int // how often a Sentinel considered a master down
 }
 
 func startFleet(t testing.TB, bed *testbed.Bed, peer bool) *fleet {
@@ -152,10 +155,11 @@ func (f *fleet) observe(cause func(master *site.Host)) (o outcome) {
 		info := h.AdminInfo()
 		before[info["run_id"]] = info.Number(accepted)
 	}
-	begin := time.Now()
+	downs, begin := f.logged(masterDown), time.Now()
 	cause(master)
 	f.awaitWrites()
 	end := time.Now()
+	o.downs = f.logged(masterDown) - downs
 	o.master, _ = f.Roles()
 	info := o.master.AdminInfo()
 	o.connections = int(info.Number(accepted) - before[info["run_id"]])
@@ -199,6 +203,7 @@ func TestProxiesOpenFewConnectionsAfterASwitchover(t *testing.T) {
 	f := startTestFleet(t, 8)
 	o := f.observe(f.switchOver)
 	require.Empty(t, o.failures)
+	require.Zero(t, o.downs)
 	f.requireFewConnections(o)
 }
 
@@ -222,9 +227,55 @@ func TestProxiesOpenFewConnectionsAfterARestart(t *testing.T) {
 	f.requireFewConnections(o)
 }
 
+// The partition separates the application hosts from the whole group, for less than the proxies' hold.
+func TestProxiesOpenFewConnectionsAfterAPartition(t *testing.T) {
+	tier.Gate(t)
+	t.Parallel()
+	f := &fleet{contender: contender{t: t, Machines: site.GenerateMachines(t, fixture.Bed(t), site.Options{}, site.Hardware{})}}
+	f.launch()
+	f.grow(12)
+	setLinks := func(state string) {
+		for _, stack := range f.Network.Hosts {
+			require.NoError(t, stack.Link(state))
+		}
+	}
+	o := f.observe(func(*site.Host) {
+		setLinks("down")
+		time.Sleep(4 * time.Second) // the length of the fault
+		setLinks("up")
+	})
+	require.Greater(t, o.pause, 4*time.Second)
+	require.Zero(t, o.downs)
+	f.requireFewConnections(o)
+}
+
+// All proxies get their new password together, and then the servers close the connections that have the old one.
+func TestProxiesOpenFewConnectionsAfterARotation(t *testing.T) {
+	tier.Gate(t)
+	const user, password = "local-proxy", "rotated"
+	f := startTestFleet(t, 12)
+	old := f.Hosts[0].Password(user)
+	o := f.observe(func(master *site.Host) {
+		for _, h := range f.Hosts {
+			h.Admin("ACL", "SETUSER", user, ">"+password)
+		}
+		for _, proxy := range f.proxies {
+			require.NoError(t, proxy.Reload("master-pass "+old, "master-pass "+password))
+		}
+		f.awaitWrites()
+		for _, h := range f.Hosts {
+			h.Admin("ACL", "SETUSER", user, "<"+old)
+		}
+		require.GreaterOrEqual(t, int(master.Admin("CLIENT", "KILL", "USER", user).Int), len(f.proxies))
+	})
+	require.Empty(t, o.failures)
+	require.Zero(t, o.downs)
+	f.requireFewConnections(o)
+}
+
 func TestSwitchoverKeepsManyBlockedWorkers(t *testing.T) {
 	tier.Gate(t)
-	const hosts, workers, down = 10, 2000, "+sdown master"
+	const hosts, workers = 10, 2000
 	f := startTestFleet(t, hosts)
 	replies := make(chan error, workers)
 	for k := range workers {
@@ -252,7 +303,7 @@ func TestSwitchoverKeepsManyBlockedWorkers(t *testing.T) {
 	}
 	former, _ := f.Roles()
 	awaitBlocked(former)
-	downs := f.logged(down)
+	downs := f.logged(masterDown)
 
 	master := f.observe(f.switchOver).master
 	require.NotEqual(t, former.IP, master.IP)
@@ -262,7 +313,7 @@ func TestSwitchoverKeepsManyBlockedWorkers(t *testing.T) {
 	for range workers {
 		require.NoError(t, <-replies)
 	}
-	require.Equal(t, downs, f.logged(down), "a Sentinel has logged %s", down)
+	require.Equal(t, downs, f.logged(masterDown), "a Sentinel has logged %s", masterDown)
 }
 
 // BenchmarkApplicationHosts prints what a planned switchover costs as the number of application hosts grows.
@@ -278,16 +329,16 @@ func BenchmarkApplicationHosts(b *testing.B) {
 			for _, hosts := range sizes {
 				f.grow(hosts)
 				var seconds, connections []float64
-				failures := 0
+				failures, downs := 0, 0
 				for range *switchovers {
 					f.settle()
 					time.Sleep(rand.N(time.Second)) // otherwise each run would meet the same phase of the timers
 					o := f.observe(f.switchOver)
 					seconds, connections = append(seconds, o.pause.Seconds()), append(connections, float64(o.connections))
-					failures += len(o.failures)
+					failures, downs = failures+len(o.failures), downs+o.downs
 				}
-				fmt.Printf("| %s | %d hosts | pause %s s | %d errors | %s connections |\n",
-					name, hosts, spread("%.2f", seconds), failures, spread("%.0f", connections))
+				fmt.Printf("| %s | %d hosts | pause %s s | %d errors | %s connections | %d times down |\n",
+					name, hosts, spread("%.2f", seconds), failures, spread("%.0f", connections), downs)
 				pauses[fmt.Sprint(name, " with ", hosts)] = slices.Sorted(slices.Values(seconds))[len(seconds)/2]
 			}
 		})

@@ -2,9 +2,11 @@ package site
 
 import (
 	"net/url"
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"github.com/stretchr/testify/require"
 
@@ -15,6 +17,8 @@ import (
 type LocalProxy struct {
 	URL *url.URL // from clients/app-url
 	PID int
+
+	file string
 }
 
 // StartLocalProxy runs the file from init on the test's own host, and waits until it accepts writes.
@@ -40,7 +44,7 @@ func (s *Site) StartLocalProxy() LocalProxy {
 	clients.Write(name+".conf", strings.NewReplacer(addresses...).Replace(clients.Read(file)))
 	process, err := s.Bed.Program(name, s.Bed.Programs.Ours, "proxy", clients.Path(name+".conf"))
 	require.NoError(s.t, err)
-	p.PID = process.PID()
+	p.PID, p.file = process.PID(), clients.Path(name+".conf")
 	s.Await(func() error {
 		c, err := p.Connect()
 		if err != nil {
@@ -51,6 +55,19 @@ func (s *Site) StartLocalProxy() LocalProxy {
 		return err
 	})
 	return p
+}
+
+// Reload replaces a text in the proxy's file, and signals the proxy to read it.
+func (p LocalProxy) Reload(old, text string) error {
+	content, err := os.ReadFile(p.file)
+	if err != nil {
+		return err
+	}
+	err = os.WriteFile(p.file, []byte(strings.ReplaceAll(string(content), old, text)), 0o600)
+	if err != nil {
+		return err
+	}
+	return syscall.Kill(p.PID, syscall.SIGHUP)
 }
 
 // Connect connects as an application does.
