@@ -32,6 +32,11 @@ const (
 	// leaseReevaluation is the shortest time between two reevaluations of a master for lease requests.
 	leaseReevaluation = 50 * time.Millisecond
 
+	// largeFleet is the number of proxies whose TLS handshakes together take a master about a second.
+	largeFleet = 50
+	// maxHeadStart bounds the wait of such a fleet for this Sentinel's own connection.
+	maxHeadStart = time.Second
+
 	maxVotesWaiting = 1024 // for one master
 )
 
@@ -170,7 +175,7 @@ func (c *Core) whyNoLease(m *master, l *leases) refusal.Reason {
 		return refusal.LeaseVote
 	case c.disk.Unsaved, c.disk.Blocking: // a required save has failed, or a disk write is stalled
 		return refusal.LeaseSave
-	case m.announcedInstance().sdown:
+	case m.announcedInstance().sdown, c.connectsBeforeFleet(m):
 		return refusal.LeaseDown
 	case c.awaitsRestartCheck(m): // it may have restarted with less data, and a failover would discard new writes
 		return refusal.LeaseRestart
@@ -178,6 +183,16 @@ func (c *Core) whyNoLease(m *master, l *leases) refusal.Reason {
 		return refusal.LeaseSync
 	}
 	return nil
+}
+
+// connectsBeforeFleet reports whether many proxies must wait until this Sentinel has reconnected to the master, as after
+// the CLIENT KILL of a promotion. Behind their handshakes, its own would need several long turns of the master's event
+// loop, and the master would look down. A PING needs only one.
+//
+// Rule: P-124.
+func (c *Core) connectsBeforeFleet(m *master) bool {
+	cn := &m.announcedInstance().link.cmd
+	return m.fleet.Size() >= largeFleet && cn.state != connClosed && !cn.hasReplied && c.now.Mono < cn.dialedAt+maxHeadStart
 }
 
 // usesLeases reports whether proxies may be writing to m under leases. A Sentinel that

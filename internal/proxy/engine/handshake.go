@@ -16,10 +16,6 @@ import (
 
 const connectTimeout = time.Second
 
-// tlsTimeout replaces connectTimeout once the host has accepted a TLS connection. The server does the
-// expensive part of a handshake even if the proxy has given up, so a retry would only add to its load.
-const tlsTimeout = 3 * time.Second
-
 // SlowServerTimeout is how long a server that is known to be slow has for a reply. It covers a few
 // turns of an event loop that waits for a slow fsync in each.
 const SlowServerTimeout = 8 * time.Second
@@ -105,7 +101,7 @@ func (c *conn) timeOutHandshake() {
 	case c.isRetry:
 		limit = SlowServerTimeout // a server that is always this slow could otherwise never be used
 	case c.sock.Secure():
-		limit = tlsTimeout
+		limit = SlowServerTimeout // the server does the work of an abandoned handshake too, so a retry would double its load
 	}
 	if c.worker.now < c.progressAt+limit {
 		c.upstream.avoidUntil = c.worker.now + avoidTime

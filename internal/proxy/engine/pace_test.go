@@ -316,12 +316,12 @@ func TestNewMasterIsAskedForItsCommandsLater(t *testing.T) {
 // Rule: P-57.
 func TestSlowTLSHandshakeIsNotRepeated(t *testing.T) {
 	behindTLS(t, func(t *testing.T, h, _ *harness, s *server) {
-		h.SetHold(engine.SlowServerTimeout)
+		h.SetHold(2 * engine.SlowServerTimeout)
 		s.intercept("ROLE")
 		s.intercept("CLUSTER MYID")
 		c := h.connect().send("SET a 1")
 		s.await("the handshake", func() bool { return len(s.calls) > 0 })
-		h.advance(2500 * time.Millisecond)
+		h.advance(engine.SlowServerTimeout - 500*time.Millisecond)
 		h.advance(sweepTime)
 		require.EqualValues(t, 1, s.dials.Load())
 

@@ -111,3 +111,19 @@ func TestProbesFollowTheMasters(t *testing.T) {
 	require.Len(t, l.probes, 1)
 	require.Same(t, kept, l.probes["stays"])
 }
+
+// Rule: O-132, P-150.
+func TestNewMasterOfAClusterIsProbedLaterUnlessItIsUnreachable(t *testing.T) {
+	l := newShards(&Settings{}, &keys{}, slog.New(slog.DiscardHandler))
+	l.published = []engine.Node{{Name: "former"}}
+	l.probeMasters(t.Context(), "")
+	l.probes["former"].record(time.Now(), nil)
+	require.False(t, l.hasUndecidedProbe())
+
+	l.published = []engine.Node{{Name: "new"}}
+	l.probeMasters(t.Context(), "former")
+	require.Nil(t, l.probes["new"].running)
+	require.True(t, l.hasUndecidedProbe(), "the proxy must not become dormant yet")
+	l.probeMasters(t.Context(), "new")
+	require.ErrorContains(t, <-l.probes["new"].running, "not resolved")
+}

@@ -64,6 +64,9 @@ func (f *Fleet) NotePoll(holder string, now time.Duration) {
 	}
 }
 
+// Size estimates the number of proxies. It can include some that have stopped.
+func (f *Fleet) Size() int { return len(f.polling) }
+
 // NoteRefusal records a proxy's report that it refuses all commands. host and cause must be safe to print.
 func (f *Fleet) NoteRefusal(holder, host, cause string, now time.Duration) {
 	remember(&f.refusing, holder, refusingProxy{host, cause, now}, func(old refusingProxy) bool { return !old.isCurrent(now) })
