@@ -100,8 +100,8 @@ func TestWhenALeaseIsGranted(t *testing.T) {
 // Rule: P-27.
 func TestExpiredLeasesMakeRoom(t *testing.T) {
 	r := leased(t)
-	r.c.byName["mm"].link.cmd.hasReplied = true // a large fleet waits for that
 	r.lease("stays", 5, 1000)
+	r.c.byName["mm"].link.cmd.hasReplied = true // a large fleet waits for that
 	for k := range lease.MaxHolders - 1 {
 		r.lease(fmt.Sprint("former", k), 5, 100)
 	}
