@@ -2,6 +2,8 @@ package packaging
 
 import (
 	"fmt"
+	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -58,4 +60,23 @@ func TestOldExportersAreRefused(t *testing.T) {
 		rendered(t, "metrics.enabled=true,metrics.image.tag="+tag)
 	}
 	rendered(t, "metrics.image.tag=v1.67.0") // no exporter runs
+}
+
+// Rule: M-84.
+func TestJournalIsOnWhereverItCanRecord(t *testing.T) {
+	option := regexp.MustCompile(`--journal[\w=-]*`)
+	const on = "--journal=24h --journal-size=2147483648"
+	for values, want := range map[string]string{
+		"":                      on,
+		"persistence.size=100G": "--journal=24h --journal-size=25000000000",
+		"server.journal=1h,server.journalSize=4gb":                   "--journal=1h --journal-size=4gb",
+		"server.image.repository=valkey/valkey,server.image.tag=9.1": on,
+		"server.extraConfig=rename-command KEYS other":               on,
+		"server.journal=":                                "",
+		"persistence.enabled=false":                      "",
+		"server.image.tag=6.2-alpine":                    "",
+		"server.extraConfig=rename-command CONFIG other": "",
+	} {
+		require.Equal(t, want, strings.Join(option.FindAllString(fmt.Sprint(rendered(t, values)), -1), " "), values)
+	}
 }

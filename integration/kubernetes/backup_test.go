@@ -50,7 +50,7 @@ func upgradeAndRollBack(t *testing.T, commit, number string) {
 	}
 	const version = "kubectl exec cache-server-0 -c server -- /opt/gosentinel/gosentinel version"
 	save("old")
-	r.scenario("upgrade from "+number, r.withLibrary("helm upgrade cache $chart --reset-then-reuse-values --set image.tag=test,server.journal=24h"))
+	r.scenario("upgrade from "+number, r.withLibrary("helm upgrade cache $chart --reset-then-reuse-values --set image.tag=test"))
 	if *kubeconfig == "" { // another cluster may be too old
 		require.True(t, r.hasNodeProxies())
 	}

@@ -45,11 +45,12 @@ func mistakes(t *testing.T) {
 	r.run("helm install cache $chart --namespace $ns-missing --create-namespace --dry-run=server" + testValues) // it generates a password
 	require.Equal(t, "from the module", r.run(throughService("cache", "EXAMPLE.HELLO")))
 	r.scenario("grow the volumes", func() {
-		const pods = "kubectl get pods -o jsonpath={..metadata.uid}" + ownPods
+		const pods = "kubectl get pods -o jsonpath={..metadata.uid}" + ownPods + ",app.kubernetes.io/component!=server"
 		before := r.run(pods)
 		r.run(strings.ReplaceAll(r.guide("Grow the volumes"), "deploy/helm/gosentinel", "$chart"))
 		r.settle(3)
 		require.Equal(t, before, r.run(pods))
+		require.Contains(t, r.run("kubectl get pod cache-server-0 -o json"), "--journal-size=2684354560")
 	})
 	r.scenario("bad configuration", func() {
 		r.upgrade("'server.extraConfig=maxmemory-policy allkeys_lru'")

@@ -37,9 +37,9 @@ server:
   maxmemoryPercent: 50
   # Further lines of redis.conf, such as "appendfsync always".
   extraConfig: ""
-  # How far "restore --at" can go back, such as 24h. Deleted data stays on the volume as long.
-  journal: ""
-  journalSize: "" # such as 4gb; by default a quarter of the volume
+  # How far "restore --at" can go back. Deleted data stays on the volume as long. "" turns the journal off.
+  journal: 24h
+  journalSize: "" # such as 4gb; by default a quarter of persistence.size
   # sentinel and proxy accept the following values too.
   podLabels: {}
   priorityClassName: ""

@@ -1,4 +1,8 @@
 {{- $isValkey := contains "valkey" .Values.server.image.repository -}}
+{{- /* The journal needs an append-only file with timestamps, which Redis 6 lacks and CONFIG turns on. */ -}}
+{{- $isRedis6 := regexMatch "^6([.-]|$)" (toString .Values.server.image.tag) -}}
+{{- $lacksConfig := regexMatch "(?im)^\\s*rename-command\\s+[\"']?config\\b" .Values.server.extraConfig -}}
+{{- $canRecord := and .Values.persistence.enabled (not $isRedis6) (not $lacksConfig) -}}
 apiVersion: apps/v1
 kind: StatefulSet
 {{ include "gosentinel.metadata" (list . "server") }}
@@ -29,11 +33,10 @@ spec:
             - --master={{ .Values.sentinel.masterSet }}
             - --http=:8080
             - --stop-timeout=10m
-            {{- with .Values.server.journal }}
-            - --journal={{ . }}
-            {{- end }}
-            {{- with .Values.server.journalSize }}
-            - --journal-size={{ . }}
+            {{- if and $canRecord .Values.server.journal }}
+            - --journal={{ .Values.server.journal }}
+            {{- /* A volume can be a directory of a much larger file system. */}}
+            - --journal-size={{ .Values.server.journalSize | default (div (include "gosentinel.bytes" .Values.persistence.size) 4 | max 1000000) }}
             {{- end }}
             - --requirepass-file=/etc/gosentinel/password
             - --masterauth-file=/etc/gosentinel/password
