@@ -27,6 +27,7 @@ var variableParts = []struct {
 	mask    string
 }{
 	{regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(Z|[+-]\d\d:\d\d)`), "TIME"},
+	{regexp.MustCompile(`TIME/\d+/\d+`), "POSITION"},
 	{regexp.MustCompile(`\b\d+(\.\d+)? ?(ms|s|min)\b`), "DURATION"},
 	// A failover on a busy machine adds periods to the journal.
 	{regexp.MustCompile(`(?m)(^ +TIME +TIME .*\n)+`), "PERIODS\n"},
@@ -162,8 +163,7 @@ func TestManualShowsRealOutput(t *testing.T) {
 func (s *site) showFlush() {
 	first := s.hosts[0]
 	s.run(first.admin("6380", "MSET cart:1 book cart:2 pen"))
-	// The journal has a resolution of one second, so the flush must come in a later one.
-	first.run("sleep 2")
+	first.run("sleep 2") // the journal lists a range only once a second has ended
 	require.Equal(s.t, "OK\n", s.run(first.admin("6380", "FLUSHDB")))
 	journal := s.showState(example{"docs/guides/backup.md", "Find the time"}, "gosentinel restore")
 	restore, at := example{"docs/guides/backup.md", "Return the whole group"}, regexp.MustCompile(`--at \S+`)

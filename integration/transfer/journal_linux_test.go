@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -47,6 +48,7 @@ func TestPrintedCommandUndoesAFlush(t *testing.T) {
 		digest := h.Admin("DEBUG", "DIGEST").Str
 		before := endSecond()
 		beforeFlush := time.Now().UTC().Format("2006-01-02 15:04:05.000")
+		h.Admin("SET", "last", "v")
 		h.Admin("wipe")
 		h.Admin("BGREWRITEAOF")
 		h.Admin("SET", "later", "v")
@@ -56,11 +58,13 @@ func TestPrintedCommandUndoesAFlush(t *testing.T) {
 		require.NotContains(t, listing, "FLUSHALL")
 		require.Regexp(t, `MSET +1 +cart:\?`, g.run("journal", site.Name, "--keys", "cart:*"))
 		require.Contains(t, g.run("backup", site.Name, g.path("before.rdb"), "--utc", "--at", beforeFlush), "(4 keys)")
-		require.Contains(t, g.paste(regexp.MustCompile(`gosentinel restore .*`).FindString(listing)), "Restored 4 keys")
-		require.EqualValues(t, 5, h.Admin("DBSIZE").Int, "the later write stays")
+		require.Contains(t, g.paste(regexp.MustCompile(`gosentinel restore .*`).FindString(listing)), "Restored 5 keys")
+		require.EqualValues(t, 6, h.Admin("DBSIZE").Int, "the later write stays")
 		h.Admin("DEL", "text")
 		endSecond()
-		require.Contains(t, h.AwaitOutput("DELETIONS BEGAN", "journal", site.Name, "--keys", "text"), "the second before it")
+		_, runs, _ := strings.Cut(h.AwaitOutput("DELETIONS BEGAN", "journal", site.Name, "--keys", "text"), "DELETIONS BEGAN")
+		position := regexp.MustCompile(`\S+/\d+/\d+`).FindString(runs)
+		require.Contains(t, g.run("restore", site.Name, "--at", position, "--keys", "text", "--yes"), "Restored 1 key")
 		g.run("restore", site.Name, "--at", before, "--yes")
 		require.Equal(t, digest, h.Admin("DEBUG", "DIGEST").Str)
 

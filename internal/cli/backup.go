@@ -29,7 +29,7 @@ func (w *world) backup() *cobra.Command {
 			"in sync. The file appears only when it is complete and verified. In a directory,\n" +
 			"it gets a dated name. With -, it goes to standard output.\n\n" +
 			"Without a master or Sentinels, it saves this host's copy and says what that may\n" +
-			"lack. With --at, it saves an earlier second from this host's journal.\n\n" +
+			"lack. With --at, it saves an earlier moment from this host's journal.\n\n" +
 			"For a Redis Cluster, it pauses writes briefly, and saves a dated set with all\n" +
 			"shards at one moment in the directory.",
 		Example: "  gosentinel backup mymaster backup.rdb\n  gosentinel backup mymaster /var/backups --keep 7\n  gosentinel backup mymaster before.rdb --at 10m",

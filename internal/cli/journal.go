@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,7 +24,7 @@ var errEmptyPattern = errors.New("--keys is empty; --keys '*' selects all")
 
 // registerMoment adds --at, and returns the check that reads it.
 func (o *transferCommand) registerMoment(c *cobra.Command) cobra.PositionalArgs {
-	at := c.Flags().String("at", "", "use the data at the end of this second of the journal: an RFC 3339 or local `time`, or an age such as 10m")
+	at := c.Flags().String("at", "", "use the journal's data at this `time`: the end of an RFC 3339 or local second, an age such as 10m, or a position that journal prints")
 	approximate := c.Flags().Bool("approximate", false, "with --at, accept this host's copy even if it was not the confirmed master then")
 	return func(c *cobra.Command, _ []string) error {
 		if !c.Flags().Changed("at") {
@@ -33,11 +34,12 @@ func (o *transferCommand) registerMoment(c *cobra.Command) cobra.PositionalArgs 
 			return nil
 		}
 		applyUTC(c)
-		second, err := parseMoment(*at)
+		moment, err := parseMoment(*at)
 		if err != nil {
 			return fmt.Errorf("--at %q: %w", *at, err)
 		}
-		o.moment, o.noCluster = &transfer.Moment{At: second, Approximate: *approximate}, noClusterJournal
+		moment.Approximate = *approximate
+		o.moment, o.noCluster = &moment, noClusterJournal
 		return nil
 	}
 }
@@ -50,8 +52,17 @@ func applyUTC(c *cobra.Command) {
 	}
 }
 
-// parseMoment refuses a local time if Go has fallen back on UTC, as it does for a TZ such as CET-1 or a typo.
-func parseMoment(text string) (timeline.Second, error) {
+func parseMoment(text string) (transfer.Moment, error) {
+	if strings.Contains(text, "/") {
+		position, err := timeline.ParsePosition(strings.TrimSpace(text), time.Now())
+		return transfer.Moment{At: position.At, Before: &position}, err
+	}
+	second, err := parseSecond(text)
+	return transfer.Moment{At: second}, err
+}
+
+// parseSecond refuses a local time if Go has fallen back on UTC, as it does for a TZ such as CET-1 or a typo.
+func parseSecond(text string) (timeline.Second, error) {
 	now, zone := time.Now(), strings.TrimPrefix(os.Getenv("TZ"), ":")
 	second, err := timeline.ParseTime(text, now)
 	isZoneKnown := zone == "" || zone == "UTC" || time.Local == time.UTC || time.Local.String() != "UTC"
@@ -70,7 +81,9 @@ func momentText(p transfer.Provenance) []string {
 	case p.At.IsZero():
 		return nil
 	case p.Approximate != "":
-		return []string{"The source was an approximate copy of " + p.At.Format(time.RFC3339) + "."}
+		return []string{"The source was an approximate copy of " + cmp.Or(p.Before, p.At.Format(time.RFC3339)) + "."}
+	case p.Before != "":
+		return []string{"The source was the journal up to the command at " + p.Before + ", which was left out."}
 	}
 	return []string{"The source was the journal up to " + p.At.Format(time.RFC3339) + ", including that whole second."}
 }
@@ -149,13 +162,17 @@ func eventLines(l transfer.Listing, pattern string) []string {
 		return []string{"This host's journal has no flush, and no command on a matching key."}
 	}
 	t := &table{names: []string{"TIME", ">DB", "COMMAND", ">COUNT", "FIRST KEY"}}
+	if pattern != "" {
+		t.names = append(t.names, "POSITION")
+	}
 	var notes []string
 	if l.Omitted > 0 {
 		notes = append(notes, "Not shown: "+plural.Count(l.Omitted, "older row")+". Raise --limit or narrow --keys.")
 	}
 	for _, e := range l.Events {
 		at := e.At.Format(time.RFC3339)
-		t.add(unmarked, at, strconv.Itoa(e.Database), e.Command, strconv.FormatInt(e.Count, 10), e.Key)
+		cells := []string{at, strconv.Itoa(e.Database), e.Command, strconv.FormatInt(e.Count, 10), e.Key, atBefore(e.Before, e.At)}
+		t.add(unmarked, cells[:len(t.names)]...)
 		if !e.IsFlush {
 			continue
 		}
@@ -178,14 +195,19 @@ func eventLines(l transfer.Listing, pattern string) []string {
 	return append(plainLines(t), notes...)
 }
 
+// atBefore returns the value of --at that precedes a command. In a gap of the journal, that is the previous second.
+func atBefore(position string, at time.Time) string {
+	return cmp.Or(position, at.Add(-time.Second).Format(time.RFC3339))
+}
+
 func deletionLines(runs []transfer.DeletionRun) []string {
-	const advice = "Find the first second of the mistake, and give restore the second before it as --at, with the same --keys."
+	const advice = "Find the first row of the mistake, and give restore its position as --at, with the same --keys, on this host."
 	if len(runs) == 0 {
 		return []string{advice}
 	}
-	t := &table{names: []string{"DELETIONS BEGAN", "ENDED", ">KEYS", "SECOND BEFORE"}}
+	t := &table{names: []string{"DELETIONS BEGAN", "ENDED", ">KEYS", "POSITION"}}
 	for _, r := range runs {
-		t.add(unmarked, r.From.Format(time.RFC3339), r.To.Format(time.RFC3339), strconv.FormatInt(r.Keys, 10), r.From.Add(-time.Second).Format(time.RFC3339))
+		t.add(unmarked, r.From.Format(time.RFC3339), r.To.Format(time.RFC3339), strconv.FormatInt(r.Keys, 10), atBefore(r.Before, r.From))
 	}
 	return append(plainLines(t), advice, "A slow deletion can span several of these rows. Expiries and evictions appear as deletions too.")
 }

@@ -22,7 +22,7 @@ func (w *world) restore() *cobra.Command {
 	var o restoreCommand
 	c := &cobra.Command{
 		Use:   "restore MASTER|CLUSTER [FILE...|DIRECTORY|-]",
-		Short: "Restore data from a backup or from an earlier second",
+		Short: "Restore data from a backup or from an earlier moment",
 		Long: "Checks that the file loads, backs up the present data, and replaces it on every\n" +
 			"server. Run it on the host of one of the servers, which becomes the master.\n" +
 			"It continues if the ssh connection drops. After another interruption, repeat it.\n\n" +

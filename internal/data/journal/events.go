@@ -16,13 +16,18 @@ import (
 	"gosentinel/internal/wire/command"
 )
 
-// Event is the commands of one name in one second and database.
+// Event is the commands of one name in one second and database. Each flush is an event of its own, unless a
+// transaction has several.
 type Event struct {
 	At       timeline.Second
 	Database int
 	Command  string
 	Key      string // the first that matched
 	Count    int64  // of matching keys, or of flushes
+	// Sequence orders the events by their first commands. Those of one transaction share it.
+	Sequence int64
+
+	first place // where the first command begins, or its transaction
 }
 
 // flushes change every key of a database.
@@ -49,7 +54,7 @@ func (r *Reader) Events(ctx context.Context, pattern string, rename func([]byte)
 			}
 			if !seen[inodeOf(info)] {
 				seen[inodeOf(info)] = true
-				err = scan.read(ctx, io.LimitReader(file, info.Size()))
+				err = scan.read(ctx, inodeOf(info), io.LimitReader(file, info.Size()))
 			}
 			file.Close()
 			if ctx.Err() != nil {
@@ -73,9 +78,12 @@ type eventScan struct {
 	at       timeline.Second
 	database int
 	events   []Event // of that second
+	// pending are the events of the entry that is being read. A transaction's time is known only at its end.
+	pending []Event
+	entries int64
 }
 
-func (s *eventScan) read(ctx context.Context, file io.Reader) error {
+func (s *eventScan) read(ctx context.Context, inode uint64, file io.Reader) error {
 	entries := datafile.NewReader(file)
 	entries.Rename = s.rename
 	var names []string
@@ -83,7 +91,8 @@ func (s *eventScan) read(ctx context.Context, file io.Reader) error {
 		names = append([]string{"SELECT"}, flushes...)
 	}
 	entries.Visit(names, s.command)
-	for ctx.Err() == nil {
+	for start := (place{inode: inode}); ctx.Err() == nil; {
+		s.pending = s.pending[:0]
 		entry, err := entries.Next()
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 			return nil // the server may be writing the last command
@@ -96,8 +105,24 @@ func (s *eventScan) read(ctx context.Context, file io.Reader) error {
 			s.endSecond()
 			s.at = timeline.Second(stamp)
 		}
+		s.endEntry(start)
+		start.offset = entry.End
 	}
 	return nil
+}
+
+func (s *eventScan) endEntry(start place) {
+	s.entries++
+	for _, e := range s.pending {
+		e.At, e.Sequence, e.first = s.at, s.entries, start
+		switch {
+		case s.at == 0: // it predates the journal
+		case e.IsFlush(): // a second flush deletes other keys than the first
+			s.visit(e)
+		default:
+			s.events = merge(s.events, e)
+		}
+	}
 }
 
 func (s *eventScan) endSecond() {
@@ -112,7 +137,6 @@ func (s *eventScan) command(_ int64, args [][]byte) {
 	switch {
 	case name == "SELECT":
 		s.database, _ = strconv.Atoi(string(args[len(args)-1])) // the server writes only valid ones
-	case s.at == 0: // it predates the journal
 	case slices.Contains(flushes, name):
 		s.add(name, nil)
 	default:
@@ -133,11 +157,15 @@ func (s *eventScan) keysOf(args [][]byte) [][]byte {
 }
 
 func (s *eventScan) add(name string, key []byte) {
-	k := slices.IndexFunc(s.events, func(e Event) bool { return e.Command == name && e.Database == s.database })
-	if k >= 0 {
-		s.events[k].Count++
-		return
-	}
 	const maxKeyBytes = 256 // enough to recognize it
-	s.events = append(s.events, Event{s.at, s.database, name, string(key[:min(len(key), maxKeyBytes)]), 1})
+	s.pending = merge(s.pending, Event{Database: s.database, Command: name, Key: string(key[:min(len(key), maxKeyBytes)]), Count: 1})
+}
+
+func merge(events []Event, e Event) []Event {
+	k := slices.IndexFunc(events, func(other Event) bool { return other.Command == e.Command && other.Database == e.Database })
+	if k < 0 {
+		return append(events, e)
+	}
+	events[k].Count += e.Count
+	return events
 }

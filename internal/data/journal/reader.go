@@ -17,6 +17,7 @@ import (
 type Reader struct {
 	dir     *os.File
 	periods []*period
+	links   map[uint64][]link // by inode, or nil until PositionOf needs them
 	// Unreadable says why periods were left out.
 	Unreadable []error
 }
@@ -43,7 +44,7 @@ func (r *Reader) Close() { platform.UnlockAndClose(r.dir) }
 // Refresh reads the list of periods again.
 func (r *Reader) Refresh() error {
 	dirs, err := periodDirs(r.dir.Name())
-	r.periods, r.Unreadable = nil, nil
+	r.periods, r.links, r.Unreadable = nil, nil, nil
 	for _, dir := range dirs {
 		p, err := readPeriod(dir)
 		switch {
@@ -95,7 +96,7 @@ func eachStamp(commands io.Reader, visit func(stamp timeline.Second, offset int6
 	}
 }
 
-// Moment is the data of one second. Close must follow.
+// Moment is the data at the end of a second, or before a command. Close must follow.
 type Moment struct {
 	parts
 	end int64
@@ -108,12 +109,18 @@ var ErrNotWritten = errors.New("the writes of that second have not reached this 
 //
 // Rule: M-83.
 func (r *Reader) Cut(index int, at timeline.Second) (*Moment, error) {
-	p := r.periods[index]
+	return r.periods[index].cut(func(p *period, all parts) (int64, error) { return p.endOf(all, at) })
+}
+
+func (p *period) cut(findEnd func(*period, parts) (int64, error)) (*Moment, error) {
 	all, err := p.open()
 	if err != nil {
 		return nil, err
 	}
-	end, err := p.endOf(all, at)
+	end, err := int64(0), errChanged
+	if all.sizes[0] == p.BaseBytes && sum(all.sizes[1:p.Parts-1]) == p.SealedBytes {
+		end, err = findEnd(p, all)
+	}
 	if err != nil {
 		all.close()
 		return nil, fmt.Errorf("cannot read the journal in %s: %w", p.dir, err)
@@ -122,9 +129,6 @@ func (r *Reader) Cut(index int, at timeline.Second) (*Moment, error) {
 }
 
 func (p *period) endOf(all parts, at timeline.Second) (int64, error) {
-	if all.sizes[0] != p.BaseBytes || sum(all.sizes[1:p.Parts-1]) != p.SealedBytes {
-		return 0, errChanged
-	}
 	var end int64
 	var next timeline.Second
 	err := eachStamp(all.commands(p.Start, p.End), func(stamp timeline.Second, offset int64) bool {

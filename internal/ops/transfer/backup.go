@@ -132,7 +132,7 @@ func (g *Group) BackUpTo(ctx context.Context, path string, keep int) (Backup, er
 	isDirectory := err == nil && info.IsDir()
 	switch {
 	case isDirectory && g.Moment != nil: // it must not count as a recent backup
-		path = filepath.Join(path, datedName(g.Name+"-at", g.Moment.At.Time()))
+		path = filepath.Join(path, datedName(g.Name+g.Moment.fileLabel(), g.Moment.At.Time()))
 	case isDirectory:
 		path = filepath.Join(path, datedName(g.Name, time.Now()))
 	case keep > 0 || strings.HasSuffix(path, "/"):

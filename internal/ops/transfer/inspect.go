@@ -138,6 +138,8 @@ func (c contents) describe(modified time.Time) string {
 	const layout = "2006-01-02 15:04:05 MST"
 	age := "file does not say when it was made"
 	switch {
+	case c.provenance.Before != "":
+		age = "journal was read up to the command at " + c.provenance.Before + ", which is left out"
 	case !c.provenance.At.IsZero():
 		age = "journal was read up to and including " + c.provenance.At.Format(time.RFC3339)
 	case !c.madeAt.IsZero():

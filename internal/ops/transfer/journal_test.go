@@ -31,13 +31,16 @@ func TestOnlyAFlushGetsACommand(t *testing.T) {
 	require.NoError(t, err)
 	var rows []string
 	at := map[string]time.Time{} // on a busy machine, a step can span two seconds
+	before := map[string]string{}
 	for _, e := range listing.Events {
+		before[e.Command] = e.Before
 		at[e.Command] = e.At
 		rows = append(rows, strings.TrimSpace(e.Command+" "+e.Undo))
 	}
-	undo := fmt.Sprintf("FLUSHDB gosentinel restore m --at %s --keys 'cart:*' --db 2", timeline.Second(at["FLUSHDB"].Unix()-1))
+	undo := fmt.Sprintf("FLUSHDB gosentinel restore m --at %s --keys 'cart:*' --db 2", before["DEL"]) // the script begins with it
 	require.ElementsMatch(t, []string{"MSET", "DEL", undo, "SET", "SWAPDB"}, rows)
-	require.Equal(t, []DeletionRun{{at["DEL"], at["DEL"], 1}}, listing.Deletions)
+	require.Len(t, listing.Deletions, 1)
+	require.Equal(t, DeletionRun{at["DEL"], at["DEL"], 1, before["DEL"], listing.Deletions[0].first}, listing.Deletions[0])
 
 	for k, want := range []int64{3, 1} {
 		l.options.Moment = &Moment{At: seconds[k]}
@@ -53,6 +56,47 @@ func TestOnlyAFlushGetsACommand(t *testing.T) {
 	require.ErrorContains(t, err, "this host's server must be running")
 }
 
+// The rewrite puts the end of the second into a period whose base file follows the flushes.
+//
+// Rule: M-82, M-83, M-86.
+func TestPositionsSeparateTheCommandsOfOneSecond(t *testing.T) {
+	l := newGroup(t, 0, journalLines...)
+	master := l.master()
+	master.record(func() {
+		master.do("MSET", "a", "1", "b", "1", "c", "1", "d", "1")
+		master.do("DEL", "d")
+		master.do("FLUSHALL")
+		master.do("MSET", "e", "1", "f", "1")
+		master.do("EVAL", "redis.call('SET', 'g', 1) redis.call('FLUSHALL')", "0")
+		master.do("BGREWRITEAOF")
+	})
+	listing, err := l.open().List(t.Context(), "d", 5)
+	require.NoError(t, err)
+	positions := []string{listing.Deletions[0].Before}
+	for _, e := range listing.Events {
+		if e.IsFlush {
+			require.Equal(t, "gosentinel restore m --at "+e.Before+" --keys d", e.Undo+e.Advice)
+			positions = append(positions, e.Before)
+		}
+	}
+	require.Len(t, positions, 3)
+	files := map[string]bool{}
+	for k, want := range []int64{4, 3, 2} {
+		position, err := timeline.ParsePosition(positions[k], time.Now())
+		require.NoError(t, err)
+		l.options.Moment = &Moment{At: position.At, Before: &position}
+		b, err := l.backUp(l.bed.Dir, 0)
+		require.NoError(t, err)
+		require.Equal(t, want, b.Keys)
+		require.Equal(t, positions[k], b.Before)
+		files[b.File] = true
+	}
+	require.Len(t, files, 3)
+	l.options.Moment.At -= 60 // a recent position is awaited
+	l.options.Moment.Before.At -= 60
+	l.refuses("does not have the position.*only on the host that has printed it", matching("*"), Input{})
+}
+
 // Rule: M-86.
 func TestRunOfDeletionsKeepsItsBeginning(t *testing.T) {
 	var l Listing
@@ -60,7 +104,10 @@ func TestRunOfDeletionsKeepsItsBeginning(t *testing.T) {
 		l.addDeletion(journal.Event{At: at, Command: "UNLINK", Count: 100}, 2)
 		l.addDeletion(journal.Event{At: at + 1, Command: "INCR", Count: 1}, 2)
 	}
-	require.Equal(t, []DeletionRun{{time.Unix(10, 0), time.Unix(12, 0), 400}, {time.Unix(20, 0), time.Unix(20, 0), 100}}, l.Deletions)
+	require.Equal(t, []DeletionRun{
+		{From: time.Unix(10, 0), To: time.Unix(12, 0), Keys: 400, first: journal.Event{At: 10, Command: "UNLINK", Count: 100}},
+		{From: time.Unix(20, 0), To: time.Unix(20, 0), Keys: 100, first: journal.Event{At: 20, Command: "UNLINK", Count: 100}},
+	}, l.Deletions)
 }
 
 // Rule: M-82.
@@ -80,11 +127,11 @@ func TestOnlyTheConfirmedMasterIsExact(t *testing.T) {
 		_, _, err := g.judge("own", periods, Moment{At: 4})
 		require.Error(t, err)
 		require.Regexp(t, reason, err.Error())
-		undo, advice := g.undoOf("own", periods, journal.Event{At: 5, Command: "FLUSHALL"}, "")
+		undo, advice := g.undoOf("own", periods, journal.Event{At: 5, Command: "FLUSHALL"}, Moment{At: 4, Approximate: true}, "")
 		require.Equal(t, fmt.Sprintf("gosentinel restore m --at %s --keys '*' --approximate", timeline.Second(4)), undo)
-		require.NotEmpty(t, advice)
+		require.Contains(t, advice, "lacks the earlier writes of that second")
 	}
-	undo, advice := (&Group{}).undoOf("own", nil, journal.Event{At: 5, Command: "FLUSHALL"}, "")
+	undo, advice := (&Group{}).undoOf("own", nil, journal.Event{At: 5, Command: "FLUSHALL"}, Moment{At: 4, Approximate: true}, "")
 	require.Empty(t, undo)
 	require.Contains(t, advice, "does not have")
 }

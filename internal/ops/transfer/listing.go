@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -45,6 +47,8 @@ type ListedEvent struct {
 	Command  string    `json:"command"`
 	Key      string    `json:"key,omitempty"`
 	Count    int64     `json:"count"`
+	// Before is the value of --at for the data just before the first of these commands, or "" if the journal has none.
+	Before string `json:"before,omitempty"`
 	// Undo is the command that brings back the keys of a flush. If this host cannot, Advice says what to do.
 	Undo   string `json:"undo,omitempty"`
 	Advice string `json:"advice,omitempty"`
@@ -57,6 +61,10 @@ type DeletionRun struct {
 	From time.Time `json:"from"`
 	To   time.Time `json:"to"`
 	Keys int64     `json:"keys"`
+	// Before is that of the first deletion's ListedEvent.
+	Before string `json:"before,omitempty"`
+
+	first journal.Event
 }
 
 // addDeletion sees every event, because a run can begin before the rows that are listed.
@@ -70,7 +78,7 @@ func (l *Listing) addDeletion(e journal.Event, limit int) {
 		l.Deletions[last].Keys += e.Count
 		return
 	}
-	l.Deletions = append(l.Deletions[max(0, len(l.Deletions)+1-limit):], DeletionRun{at, at, e.Count})
+	l.Deletions = append(l.Deletions[max(0, len(l.Deletions)+1-limit):], DeletionRun{From: at, To: at, Keys: e.Count, first: e})
 }
 
 // List reads the whole journal, and keeps the newest limit events of each command. Frequent writes then hide no deletion.
@@ -84,9 +92,8 @@ func (g *Group) List(ctx context.Context, pattern string, limit int) (Listing, e
 		return Listing{}, err
 	}
 	defer reader.Close()
-	own, periods := g.journals[local.address], reader.Periods()
+	own := g.journals[local.address]
 	l := Listing{Master: g.Name, Server: local.address, Bytes: own.Bytes, LimitedBy: own.LimitedBy, Events: []ListedEvent{}}
-	l.Periods = g.listPeriods(local.address, periods)
 	g.Progress("reading the journal")
 	byCommand := map[string][]journal.Event{}
 	err = reader.Events(ctx, pattern, local.standardNames(ctx, new(atomic.Bool)), func(e journal.Event) {
@@ -98,16 +105,26 @@ func (g *Group) List(ctx context.Context, pattern string, limit int) (Listing, e
 		}
 		byCommand[e.Command] = events
 	})
-	for _, events := range byCommand {
-		for _, e := range events {
-			listed := ListedEvent{At: e.At.Time(), Database: e.Database, Command: e.Command, Key: e.Key, Count: e.Count, IsFlush: e.IsFlush()}
-			listed.Undo, listed.Advice = g.undoOf(local.address, periods, e, pattern)
-			l.Events = append(l.Events, listed)
-		}
-	}
-	slices.SortStableFunc(l.Events, func(a, b ListedEvent) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Command, b.Command)) })
 	for _, problem := range reader.Unreadable {
 		l.Problems = append(l.Problems, problem.Error())
+	}
+	events := slices.Concat(slices.Collect(maps.Values(byCommand))...)
+	slices.SortFunc(events, func(a, b journal.Event) int {
+		return cmp.Or(cmp.Compare(a.Sequence, b.Sequence), cmp.Compare(a.Command, b.Command), cmp.Compare(a.Database, b.Database))
+	})
+	if err == nil && len(events) > 0 {
+		err = awaitPosition(ctx, reader, events[len(events)-1])
+	}
+	periods := reader.Periods()
+	l.Periods = g.listPeriods(local.address, periods)
+	for _, e := range events {
+		before := momentBefore(reader, e)
+		listed := ListedEvent{At: e.At.Time(), Database: e.Database, Command: e.Command, Key: e.Key, Count: e.Count, IsFlush: e.IsFlush(), Before: before.position()}
+		listed.Undo, listed.Advice = g.undoOf(local.address, periods, e, before, pattern)
+		l.Events = append(l.Events, listed)
+	}
+	for k, run := range l.Deletions {
+		l.Deletions[k].Before = momentBefore(reader, run.first).position()
 	}
 	for _, s := range g.servers {
 		if g.journals[s.address].Problem != "" {
@@ -115,6 +132,30 @@ func (g *Group) List(ctx context.Context, pattern string, limit int) (Listing, e
 		}
 	}
 	return l, err
+}
+
+// awaitPosition waits while the supervisor may still record and confirm a recent event.
+func awaitPosition(ctx context.Context, reader *journal.Reader, e journal.Event) error {
+	for {
+		position, found := reader.PositionOf(e)
+		_, quality := position.Locate(reader.Periods())
+		if (found && quality != timeline.Unconfirmed) || !(Moment{At: e.At}).awaitRecording(ctx) {
+			return nil
+		}
+		err := reader.Refresh()
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// momentBefore returns the latest moment before an event. Without a position, that is the previous second.
+func momentBefore(reader *journal.Reader, e journal.Event) Moment {
+	position, found := reader.PositionOf(e)
+	if !found {
+		return Moment{At: e.At - 1, Approximate: true}
+	}
+	return Moment{At: e.At, Before: &position, Approximate: true}
 }
 
 func (g *Group) listPeriods(local string, periods []timeline.Period) []ListedPeriod {
@@ -135,16 +176,15 @@ func (g *Group) listPeriods(local string, periods []timeline.Period) []ListedPer
 }
 
 // undoOf returns a command only for a flush, and one that overwrites nothing. For other rows, only the
-// operator knows which second preceded the mistake.
-func (g *Group) undoOf(local string, periods []timeline.Period, e journal.Event, pattern string) (undo, advice string) {
+// operator knows which was the mistake.
+func (g *Group) undoOf(local string, periods []timeline.Period, e journal.Event, before Moment, pattern string) (undo, advice string) {
 	if e.Command == "SWAPDB" {
 		return "", "it has deleted nothing. The same SWAPDB swaps the databases back, together with the writes since"
 	}
 	if !e.IsFlush() {
 		return "", ""
 	}
-	before := e.At - 1
-	_, doubt, err := g.judge(local, periods, Moment{At: before, Approximate: true})
+	_, doubt, err := g.judge(local, periods, before)
 	if err != nil {
 		return "", err.Error()
 	}
@@ -153,15 +193,18 @@ func (g *Group) undoOf(local string, periods []timeline.Period, e journal.Event,
 		undo += fmt.Sprint(" --db ", e.Database)
 	}
 	undo += g.CommandOptions
-	if doubt == "" {
-		return undo, ""
+	var notes []string
+	if before.Before == nil {
+		notes = append(notes, "this host's journal has a gap at the flush, so the command lacks the earlier writes of that second. Another host's journal may have them")
 	}
-	// A replica's timestamp can be later than the master's, so this time could include the event there.
-	advice = doubt
-	for _, address := range g.exactServers(before) {
-		if address != local {
-			advice += ". For the exact command, run 'gosentinel journal' on the host of " + address
+	if doubt != "" {
+		undo += " --approximate"
+		notes = append(notes, doubt)
+		for _, address := range g.exactServers(before.At) {
+			if address != local {
+				notes = append(notes, "For the exact command, run 'gosentinel journal' on the host of "+address)
+			}
 		}
 	}
-	return undo + " --approximate", advice
+	return undo, strings.Join(notes, ". ")
 }

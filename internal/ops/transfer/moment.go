@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,20 +19,50 @@ import (
 	"gosentinel/internal/wire/syntax"
 )
 
-// This file reads one second from the local server's journal.
+// This file reads one moment from the local server's journal.
 //
 // Rule: M-83.
 
-// Moment selects a second of the journal.
+// Moment selects the end of a second of the journal, or the point before a command.
 type Moment struct {
 	At timeline.Second
+	// Before is a command of that second, or nil.
+	Before *timeline.Position
 	// Approximate accepts files that are not known to be those of the group's master.
 	Approximate bool
+}
+
+// String is the value of --at.
+func (m Moment) String() string { return cmp.Or(m.position(), m.At.String()) }
+
+// position is "" for a whole second.
+func (m Moment) position() string {
+	if m.Before == nil {
+		return ""
+	}
+	return m.Before.String()
+}
+
+func (m Moment) locate(periods []timeline.Period) (index int, quality timeline.Quality) {
+	if m.Before != nil {
+		return m.Before.Locate(periods)
+	}
+	return timeline.Locate(periods, m.At)
+}
+
+// fileLabel tells apart the backups of one second.
+func (m Moment) fileLabel() string {
+	if m.Before != nil {
+		return fmt.Sprintf("-before-%d-at", m.Before.Offset)
+	}
+	return "-at"
 }
 
 // Provenance is the part of a result that describes its Moment.
 type Provenance struct {
 	At time.Time `json:"at,omitzero"`
+	// Before is the position of the first command of that second that the data lacks, or "" if it has them all.
+	Before string `json:"before,omitempty"`
 	// Approximate says why the data may differ from that of the group, or is "".
 	Approximate string `json:"approximate,omitempty"`
 }
@@ -44,7 +75,7 @@ func (m *Moment) repetition() string {
 	if m == nil {
 		return ""
 	}
-	return " with --at " + m.At.String()
+	return " with --at " + m.String()
 }
 
 // awaitRecording pauses and returns true if the second is so recent that another attempt may succeed.
@@ -100,27 +131,51 @@ func (g *Group) preferJournalOf(ctx context.Context, m *Moment, local *localServ
 	for len(g.journals) > 0 && len(g.exactServers(m.At)) == 0 && m.awaitRecording(ctx) {
 		_, _ = g.readServers(ctx) // the earlier summaries stay
 	}
+	if g.hasMoment(local, *m) {
+		return local
+	}
 	for _, s := range g.servers {
-		if !g.journals[s.address].IsExactAt(m.At) || !s.hasLocalIP() {
+		if !s.hasLocalIP() || (m.Before == nil && !g.journals[s.address].IsExactAt(m.At)) {
 			continue
 		}
-		exact, err := findLocal(ctx, []*server{s})
-		if err == nil {
-			return exact
+		candidate, err := findLocal(ctx, []*server{s})
+		if err == nil && g.hasMoment(candidate, *m) {
+			return candidate
 		}
 	}
 	return local
 }
 
-// judge returns the period of a second, and why its data may not be the group's.
+// hasMoment reports whether a server has the exact second, or the command, which only one journal can have.
+func (g *Group) hasMoment(l *localServer, m Moment) bool {
+	if m.Before == nil {
+		return g.journals[l.address].IsExactAt(m.At)
+	}
+	reader, err := g.openJournal(l)
+	if err != nil {
+		return false
+	}
+	defer reader.Close()
+	_, quality := m.locate(reader.Periods())
+	return quality != timeline.Missing
+}
+
+// judge returns the period of a moment, and why its data may not be the group's.
 func (g *Group) judge(local string, periods []timeline.Period, m Moment) (index int, doubt string, err error) {
-	index, quality := timeline.Locate(periods, m.At)
+	index, quality := m.locate(periods)
 	others := strings.Join(slices.DeleteFunc(g.exactServers(m.At), func(address string) bool { return address == local }), " or ")
 	advice := "No other server reports that second as exact, but a replica may have it for --approximate; 'gosentinel journal " + syntax.ShellWord(g.Name) + "' lists the times that can be restored"
 	if others != "" {
 		advice = "For the exact data, run the command on the host of " + others
 	}
+	if others != "" && m.Before != nil {
+		advice = "For the exact data, take the position from 'gosentinel journal' on the host of " + others
+	}
 	switch {
+	case quality == timeline.Missing && m.Before != nil:
+		return 0, "", fmt.Errorf("the journal of %s does not have the position %s. A position is valid only on the host that has printed it, "+
+			"until it expires. Run the command there (the master then: %s), or take this host's position from 'gosentinel journal %s'",
+			local, m, cmp.Or(strings.Join(g.exactServers(m.At), " or "), "unknown"), syntax.ShellWord(g.Name))
 	case quality == timeline.Missing:
 		return 0, "", fmt.Errorf("the journal of %s does not have %s%s. %s", local, m.At, nearest(periods, m.At), advice)
 	case quality == timeline.Ambiguous:
@@ -129,7 +184,7 @@ func (g *Group) judge(local string, periods []timeline.Period, m Moment) (index 
 		doubt = fmt.Sprintf("%s was a replica at %s, so its copy may lack the last writes or follow another clock", local, m.At)
 	case quality == timeline.Unconfirmed:
 		doubt = fmt.Sprintf("the Sentinels did not confirm %s as the master at %s, so its copy may have writes that a failover has discarded", local, m.At)
-	case others != "":
+	case others != "" && m.Before == nil: // a position depends on no other clock
 		doubt = fmt.Sprintf("%s is ambiguous, because both %s and %s were the master then by their own clocks", m.At, local, others)
 		advice = "Choose a time further from that failover"
 	}
@@ -167,11 +222,15 @@ func (g *Group) cut(local *localServer, m Moment) (*journal.Moment, string, erro
 	if err != nil {
 		return nil, "", err
 	}
+	if m.Before != nil {
+		moment, err := reader.CutBefore(index, *m.Before)
+		return moment, doubt, err
+	}
 	moment, err := reader.Cut(index, m.At)
 	return moment, doubt, err
 }
 
-// spoolMoment writes a second to the spool as an append-only file.
+// spoolMoment writes a moment to the spool as an append-only file.
 func (g *Group) spoolMoment(ctx context.Context, local *localServer, s *spool, m Moment) error {
 	g.Progress("reading the journal")
 	moment, doubt, err := g.cut(local, m)
@@ -185,7 +244,7 @@ func (g *Group) spoolMoment(ctx context.Context, local *localServer, s *spool, m
 	if doubt != "" {
 		g.Notice("Warning: the data is approximate: " + doubt + ".")
 	}
-	s.contents = contents{hasChecksum: true, hasCommands: true, provenance: Provenance{m.At.Time(), doubt}}
+	s.contents = contents{hasChecksum: true, hasCommands: true, provenance: Provenance{m.At.Time(), m.position(), doubt}}
 	return s.fill(local, &meter{show: g.Progress, what: "read"}, func(out io.Writer) error {
 		base, commands := moment.Open()
 		buffer := make([]byte, copyBuffer)
@@ -204,7 +263,7 @@ func (g *Group) spoolMoment(ctx context.Context, local *localServer, s *spool, m
 	})
 }
 
-// backUpMoment converts a second into a snapshot. It needs no master.
+// backUpMoment converts a moment into a snapshot. It needs no master.
 func (g *Group) backUpMoment(ctx context.Context, out *snapshotWriter, b *Backup) error {
 	local, err := g.reachLocal(ctx)
 	if err != nil {

@@ -72,7 +72,7 @@ func (r *replacement) check(ctx context.Context, s *spool) error {
 func (r *replacement) plan(context.Context) (string, error) {
 	source := "in the file"
 	if r.Moment != nil {
-		source = "of " + r.Moment.At.String()
+		source = "of " + r.Moment.String()
 	}
 	r.result.ReplacedKeys, _ = r.master().keys()
 	return fmt.Sprintf("This replaces the %s of %s on %s with the %s %s, after a backup to %s. Clients wait or get errors until it ends.",

@@ -76,7 +76,7 @@ func (r *keyRestore) check(ctx context.Context, s *spool) error {
 func (r *keyRestore) plan(ctx context.Context) (string, error) {
 	source := "the input"
 	if r.Moment != nil {
-		source = "the data of " + r.Moment.At.String()
+		source = "the data of " + r.Moment.String()
 	}
 	if r.Database != AllDatabases {
 		source = fmt.Sprintf("database %d of %s", r.Database, source)
