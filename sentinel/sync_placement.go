@@ -32,9 +32,9 @@ func (m *master) rememberPriorities() {
 }
 
 // isConfiguredPriority excludes the values that a supervisor (`gosentinel server`) sets while its server starts or stops:
-// PreparingPriority and 0. They are temporary, and must not replace the operator's ranking. A configured 0 is excluded too.
+// PreparingPriority, ShortenedPriority and 0. They must not replace the operator's ranking. A configured 0 is excluded too.
 func isConfiguredPriority(priority int) bool {
-	return priority != 0 && priority != membership.PreparingPriority
+	return priority != 0 && priority != membership.PreparingPriority && priority != membership.ShortenedPriority
 }
 
 func (r *replica) hasConfiguredPriority() bool {

@@ -88,6 +88,9 @@ func (s *supervisor) chooseData() error {
 			return err
 		}
 	}
+	if found.Persistence == membership.AppendOnlyFile && found.HasAppendOnlyFile {
+		s.markShortened()
+	}
 	if s.data.seen.exists() && found.Snapshot != membership.FinalSnapshot {
 		s.setRecord(snapshotRecord{Snapshot: s.data.seen})
 	}
@@ -155,6 +158,7 @@ func (s *supervisor) pollData(ctx context.Context) (reply.Fields, error) {
 		s.data.notDurable = s.enableAppendOnly(ctx, info)
 		s.pauseUntilDurable(ctx, info)
 	}
+	s.trackShortened(ctx, info)
 	s.trackResync(info)
 	s.trackAbandoned(info)
 	return info, nil

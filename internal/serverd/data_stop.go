@@ -132,6 +132,8 @@ func (s *supervisor) checkAppendOnly(ctx context.Context, before reply.Fields) e
 		return errors.New("CONFIG is renamed")
 	case s.data.notDurable != "":
 		return errors.New(s.data.notDurable)
+	case s.isShortened.Load():
+		return errors.New("the server has only the data of a shortened append-only file")
 	case before["loading"] == "1":
 		return errors.New("the server is loading")
 	case before["aof_enabled"] != "1":

@@ -2,14 +2,19 @@ package serverd
 
 import (
 	"context"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
+	"gosentinel/internal/data/datafile"
 	"gosentinel/internal/sys/readlimit"
 )
 
@@ -17,7 +22,7 @@ import (
 // with its replica's. The supervisor therefore records how much of the file has reached the disk. A file
 // that is shorter at the next start has lost writes, for example to redis-check-aof --fix.
 //
-// Rule: M-102.
+// Rule: M-102, SY-32.
 
 const (
 	syncedVersion = 1
@@ -25,6 +30,8 @@ const (
 	syncedPeriod = 2 * time.Second
 	// syncedBytes is one disk sector, so a power cut leaves either the previous record or the new one.
 	syncedBytes = 512
+	// headBytes includes the time of creation in a snapshot's header.
+	headBytes = 64
 )
 
 // syncedLength is a lower bound of the size of the newest append-only file.
@@ -32,6 +39,26 @@ type syncedLength struct {
 	Version int    `json:"version"`
 	Name    string `json:"name"`
 	Size    int64  `json:"size"`
+	// Head is the beginning of the oldest file, in hexadecimal. It tells these files from later ones with the same names:
+	// Redis 6.2 keeps the name in a rewrite, and every server numbers its files from 1 in an emptied directory.
+	Head string `json:"head,omitempty"`
+}
+
+// head returns syncedLength.Head for the present files, or "" if they are unreadable.
+func (f dataFiles) head() string {
+	path := f.single
+	text, _ := readlimit.File(f.manifest, datafile.MaxManifestBytes) // Redis 6.2 has none
+	manifest, err := datafile.ParseManifest(text)
+	if err == nil && len(manifest.Parts()) > 0 {
+		path = filepath.Join(filepath.Dir(f.manifest), manifest.Parts()[0])
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return ""
+	}
+	defer file.Close()
+	head, _ := io.ReadAll(io.LimitReader(file, headBytes))
+	return hex.EncodeToString(head)
 }
 
 func (f dataFiles) syncedPath() string { return f.single + ".synced" }
@@ -52,18 +79,24 @@ func (f dataFiles) shortenedFile() string {
 	if k < 0 || files[k].Size >= synced.Size {
 		return ""
 	}
+	// Either head can be incomplete, because the file was short then or is now.
+	head := f.head()
+	if !strings.HasPrefix(head, synced.Head) && !strings.HasPrefix(synced.Head, head) {
+		return ""
+	}
 	return synced.Name
 }
 
 // recordSynced syncs the newest file and records its size, unless that equals the previous record.
 func (f dataFiles) recordSynced(previous syncedLength) (syncedLength, error) {
+	head := f.head() // first, so that a rewrite cannot pair the new head with the old size
 	paths, err := f.appendedFiles()
 	if err != nil || len(paths) == 0 {
 		return previous, err
 	}
 	newest := paths[len(paths)-1]
 	file := stampOf(newest)
-	synced := syncedLength{Version: syncedVersion, Name: file.Name, Size: file.Size}
+	synced := syncedLength{Version: syncedVersion, Name: file.Name, Size: file.Size, Head: head}
 	if !file.exists() || synced == previous {
 		return previous, nil
 	}
@@ -89,9 +122,10 @@ func (f dataFiles) recordSynced(previous syncedLength) (syncedLength, error) {
 }
 
 // trackSynced follows the files until ctx ends, and then records their final size. It keeps the previous
-// record until the server has loaded them, because an operator may shorten a file that does not load.
+// record until the server has loaded them, because an operator may shorten a file that does not load, and
+// while it has only a shortened file's data, because the next start must know that too.
 func (s *supervisor) trackSynced(ctx context.Context, files dataFiles) {
-	for !s.hasLoaded.Load() {
+	for !s.hasLoaded.Load() || s.isShortened.Load() {
 		if !pause(ctx, fastPoll) {
 			return
 		}

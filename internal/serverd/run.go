@@ -72,6 +72,8 @@ type supervisor struct {
 	fullDirectory atomic.Pointer[string]
 	// hasLoaded is set once the server has loaded its data.
 	hasLoaded atomic.Bool
+	// isShortened is set while a group's server has only the data of a shortened append-only file.
+	isShortened atomic.Bool
 	// isSaveOptional is set during the final save of a cluster node whose append-only file is complete.
 	isSaveOptional atomic.Bool
 	// mayReload is set once nothing would undo a reload of the user "default".
@@ -229,7 +231,7 @@ func (s *supervisor) supervise(running context.Context, server *child, signals <
 	if s.config.isNode() {
 		go s.copyTable(running, s.config.tablePath())
 	}
-	if s.config.isNode() && s.config.syncsFiles() {
+	if s.config.syncsFiles() {
 		files := s.data.files
 		workers.Go(func() { s.trackSynced(running, files) })
 	}

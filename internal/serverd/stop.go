@@ -41,7 +41,10 @@ func (s *supervisor) leave(ctx context.Context) {
 	for round := 0; ctx.Err() == nil; {
 		// In this order, a failover either sees priority 0, or shows in the reports or in the role.
 		// Without CONFIG, the remaining steps still work for one server at a time.
-		_, _ = s.command(ctx, "CONFIG", "SET", "replica-priority", "0")
+		// A shortened copy keeps its marker, because no priority excludes a former master from a cold start.
+		if !s.isShortened.Load() {
+			_, _ = s.command(ctx, "CONFIG", "SET", "replica-priority", "0")
+		}
 		reports := s.register(ctx)
 		s.data.reports = reports
 		info, err := s.info(ctx)

@@ -16,7 +16,7 @@ type Source uint8
 const (
 	NoData     Source = iota // the server has loaded nothing
 	Unrelated                // the data may not be the group's, or has gaps
-	Undated                  // a snapshot, which can be of any age
+	Undated                  // a snapshot or a shortened append-only file, which can be of any age
 	Continuous               // it has every write that the server received, up to the last flush
 	Running                  // the server was up to date, and has not restarted since
 )
@@ -46,6 +46,8 @@ func SourceOf(in *replication.Info, c Copy) Source {
 	switch {
 	case !c.Placed() && isBlank(in):
 		return NoData
+	case membership.Shortened(in):
+		return Undated
 	case hasHadLink(in) && !c.Placed():
 		return Undated // it has copied a server whose data is of unknown age
 	case hasHadLink(in), keepsAOF(in):
@@ -156,6 +158,7 @@ func sign(firstWins bool) int {
 
 // lostItsTail reports whether the other append-only files suggest that the master's was truncated.
 // Fewer keys alone do not: deletions also leave fewer keys, but they make the file longer.
+// It is the only test for a server without a supervisor, or with appendfsync no.
 func lostItsTail(master Entry, all []Entry) bool {
 	if master.Copy.Placed() {
 		return false

@@ -17,3 +17,15 @@ const PreparingPriority = math.MaxInt32
 func Preparing(in *replication.Info) bool {
 	return in.Role == replication.Replica && in.Priority == PreparingPriority
 }
+
+// ShortenedPriority is the replica-priority of a supervised server whose append-only file has lost synced
+// writes, until it has copied a master or become one. It is a marker like PreparingPriority, so no
+// Sentinel can compare the server's copy before it knows of the loss.
+const ShortenedPriority = PreparingPriority - 1
+
+// Shortened reports whether a server has only what was left in such a file.
+//
+// Rule: SY-32.
+func Shortened(in *replication.Info) bool {
+	return in.Role == replication.Replica && in.Priority == ShortenedPriority && in.LinkDown < 0
+}

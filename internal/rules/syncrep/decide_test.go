@@ -39,13 +39,20 @@ func fromLogs(servers []Server, keys ...int64) {
 	}
 }
 
-// Rule: SY-10, SY-11.
+// Rule: SY-10, SY-11, SY-32.
 func TestRecover(t *testing.T) {
 	type change func(s []Server)
 	running := func(s []Server) { s[1] = group(10, 20)[1] }
 	logs := func(keys ...int64) change { return func(s []Server) { fromLogs(s[:len(keys)], keys...) } }
 	durable := func(s []Server) { s[0].Durable = true }
 	missing := func(s []Server) { s[1].Info = nil }
+	shortened := func(which ...int) change {
+		return func(s []Server) {
+			for _, k := range which {
+				s[k].Info.Priority = membership.ShortenedPriority
+			}
+		}
+	}
 	for name, c := range map[string]struct {
 		changes []change
 		server  int
@@ -60,6 +67,12 @@ func TestRecover(t *testing.T) {
 		"but not a complete file":                     {[]change{logs(9, 9, 9), running, durable}, 0, DurableMaster},
 		"the master's file":                           {[]change{logs(9, 9, 9)}, 0, ColdStart},
 		"the master's file is truncated":              {[]change{logs(100, 1000, 999)}, 1, ColdStart},
+		"the master's file has lost updates":          {[]change{logs(9, 9, 9), shortened(0)}, 2, ColdStart},
+		"it has lost deletions":                       {[]change{logs(20, 9, 9), shortened(0)}, 2, ColdStart},
+		"it has lost them despite appendfsync always": {[]change{logs(9, 9, 9), shortened(0), durable}, 2, ColdStart},
+		"a replica's file is shortened too":           {[]change{logs(9, 9, 9), shortened(0, 2)}, 1, ColdStart},
+		"only a replica's file is shortened":          {[]change{logs(9, 20, 9), shortened(1)}, 0, ColdStart},
+		"a shortened file is the only data":           {[]change{logs(9, 0, 0), shortened(0)}, 0, ColdStart},
 		"the master has deleted every key":            {[]change{logs(0, 9, 9), func(s []Server) { s[0].Info.AOFSize = 900 }}, 0, ColdStart},
 		"the master's file is gone":                   {[]change{logs(0, 8, 9)}, 2, ColdStart},
 		"all are empty":                               {[]change{logs(0, 0, 0)}, 0, ColdStart},

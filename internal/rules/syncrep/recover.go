@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"gosentinel/internal/rules/bestcopy"
+	"gosentinel/internal/rules/membership"
 	"gosentinel/replication"
 )
 
@@ -91,7 +92,7 @@ func (s *selection) hasCompleteFile(k int) bool {
 	server := &s.servers[k]
 	// A replica that has had a link holds another server's data.
 	hasSynced := server.Info.Role == replication.Replica && server.Info.LinkDown >= 0
-	if !server.Durable || hasSynced {
+	if !server.Durable || hasSynced || membership.Shortened(server.Info) {
 		return false
 	}
 	return s.entry(k).Source != bestcopy.NoData
