@@ -27,6 +27,7 @@ contents:
   - {src: lib/systemd/system/gosentinel-backup@.timer, dst: /usr/lib/systemd/system/gosentinel-backup@.timer}
   - {src: lib/sysusers.d/gosentinel.conf, dst: /usr/lib/sysusers.d/gosentinel.conf}
   - {src: files/sentinel.conf, dst: /etc/gosentinel/sentinel.conf, type: config|noreplace, file_info: {mode: 0640}}
+  - {src: files/needrestart.conf, dst: /etc/needrestart/conf.d/gosentinel.conf, type: config|noreplace, file_info: {mode: 0644}}
   - {src: files/lintian, dst: /usr/share/lintian/overrides/gosentinel, packager: deb}
   - {src: share, dst: /usr/share, type: tree}
 overrides:

@@ -67,7 +67,8 @@ func TestMakeInstall(t *testing.T) {
 		require.NoError(t, err)
 		packageOnly := []string{"share/lintian/overrides/gosentinel", "share/doc/gosentinel/changelog.gz", "share/doc/gosentinel/gosentinel.cdx.json"}
 		require.ElementsMatch(t, filesBelow(t, packaged+"/usr"), append(filesBelow(t, prefix), packageOnly...))
-		require.NoDirExists(t, root+"/etc")
+		require.Equal(t, []string{strings.TrimPrefix(needrestartFile, "/etc/")}, filesBelow(t, root+"/etc"))
+		require.Equal(t, read(t, packaged+needrestartFile), read(t, root+needrestartFile))
 	})
 
 	t.Run("the guide's paths exist", func(t *testing.T) {
@@ -102,6 +103,7 @@ func TestMakeInstall(t *testing.T) {
 		shell(t, prefix, "touch bin/other share/man/man1/other.1.gz")
 		shell(t, source, "sudo make uninstall", env...)
 		require.Equal(t, []string{"bin/other", "share/man/man1/other.1.gz"}, filesBelow(t, prefix))
+		require.NoFileExists(t, root+needrestartFile)
 	})
 }
 
