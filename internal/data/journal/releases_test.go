@@ -78,6 +78,17 @@ func TestJournalsOfReleasesOpen(t *testing.T) {
 			require.True(t, strings.HasPrefix(before, "REDIS"), "the base file comes first")
 			require.True(t, strings.HasSuffix(before, commands("SELECT 1", "SET other value")), "%q", before)
 			require.True(t, strings.HasSuffix(fileAt(flushes[0].At), commands("FLUSHALL")))
+
+			position, found := r.PositionOf(flushes[0])
+			require.True(t, found)
+			index, quality := position.Locate(r.Periods())
+			require.Equal(t, timeline.Exact, quality)
+			moment, err := r.CutBefore(index, position)
+			require.NoError(t, err)
+			defer moment.Close()
+			file, err := io.ReadAll(io.MultiReader(moment.Open()))
+			require.NoError(t, err)
+			require.Equal(t, fileAt(flushes[0].At), string(file)+commands("FLUSHALL"))
 		})
 	}
 }
