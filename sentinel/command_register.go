@@ -68,9 +68,18 @@ func (c *Core) groupRegistration(m *master) replies.Registration {
 	}
 	reply.NewestRevision, _ = c.newestRevision(m) // of the configuration files; a server with a lower one missed a rollout
 	if memory := m.announcedInstance().resources(); memory != nil {
-		reply.MasterLimit = memory.MaxMemoryBytes
+		reply.MasterLimit, reply.Share = memory.MaxMemoryBytes, m.groupShare()
 	}
 	return reply
+}
+
+// groupShare includes the servers that are down, because they must hold the data again when they return.
+//
+// Rule: M-141.
+func (m *master) groupShare() membership.GroupShare {
+	share := membership.GroupShare{IsComplete: true}
+	m.eachServer(func(i *instance) { share = i.process.AddShare(share) })
+	return share
 }
 
 // nodeStanding returns whether the cluster node at addr is still its shard's master. Its supervisor needs that before

@@ -26,6 +26,7 @@ func (s *supervisor) conditionArguments() (args []string) {
 		{Code: membership.FinalOffset, Text: s.finalOffset},
 		s.overdueBackup(),
 		{Code: membership.LastBackup, Text: s.lastBackup()},
+		{Code: membership.OwnShare, Text: s.reportedShare()},
 		{Code: membership.Revision, Text: s.revision()},
 		{Code: membership.NewestRevision, Text: s.newerRevision},
 		{Code: membership.Journal, Text: s.journalSummary()},

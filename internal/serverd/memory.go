@@ -40,8 +40,12 @@ type limitRecord struct {
 type hostLimit struct {
 	system     fs.FS // has proc and sys
 	bytes      int64 // 0 means no limit
-	ofMaster   int64 // the master's limit according to the Sentinels, or 0
+	share      int64 // 0 if the host's memory is unknown
 	measuredAt time.Time
+	wasMaster  bool // at the last decision
+	// ofMaster and group are from the Sentinels' latest replies.
+	ofMaster int64
+	group    membership.GroupShare
 }
 
 func (c *serverConfig) wantsHostLimit() bool {
@@ -69,6 +73,24 @@ func (c *serverConfig) recordedLimit() int64 {
 	return max(record.Bytes, 0)
 }
 
+// ownShare returns the maxmemory for which this host has room.
+func (s *supervisor) ownShare() int64 {
+	l := &s.hostLimit
+	if time.Since(l.measuredAt) >= measureInterval {
+		l.share, l.measuredAt = membership.RoundShare(memoryShare(l.system, serversBeside(s.Argv[1]))), time.Now()
+	}
+	return l.share
+}
+
+// reportedShare is "" if the operator has chosen this server's limit, so that it does not restrict the others.
+func (s *supervisor) reportedShare() string {
+	isDerived := s.hostLimit.bytes > 0 || s.config.wantsHostLimit()
+	if !isDerived || s.ownShare() == 0 {
+		return ""
+	}
+	return strconv.FormatInt(s.ownShare(), 10)
+}
+
 // followMemory adds the derived limit to a configuration that has just been read.
 func (s *supervisor) followMemory(config *serverConfig) {
 	l, info := &s.hostLimit, s.data.lastInfo
@@ -82,20 +104,17 @@ func (s *supervisor) followMemory(config *serverConfig) {
 	// A replica that awaits its full sync does not show how large the data is.
 	isMaster := info["role"] == "master"
 	hasData := info["loading"] == "0" && (isMaster || info["master_link_status"] == "up")
-	if config.wantsHostLimit() && hasData && time.Since(l.measuredAt) >= measureInterval {
+	if config.wantsHostLimit() && hasData {
 		hasKeys := false
 		for _, value := range info {
 			hasKeys = hasKeys || strings.HasPrefix(value, "keys=")
 		}
 		memory := membership.HostMemory{
-			Share: memoryShare(l.system, serversBeside(s.Argv[1])), Present: l.bytes, Used: info.Number("used_memory") - info.Number("mem_not_counted_for_evict"),
-			WouldEvict:    hasKeys && !strings.EqualFold(cmp.Or(config.value("maxmemory-policy"), "noeviction"), "noeviction"),
-			HasJustLoaded: isMaster && l.measuredAt.IsZero(),
+			Share: s.ownShare(), Present: l.bytes, Used: info.Number("used_memory") - info.Number("mem_not_counted_for_evict"),
+			WouldEvict: hasKeys && !strings.EqualFold(cmp.Or(config.value("maxmemory-policy"), "noeviction"), "noeviction"),
+			IsReplica:  !isMaster, IsNewMaster: isMaster && !l.wasMaster, MasterLimit: l.ofMaster, Group: l.group,
 		}
-		if !isMaster {
-			memory.MasterLimit = l.ofMaster
-		}
-		l.measuredAt = time.Now()
+		l.wasMaster = isMaster
 		s.setHostLimit(memory.Limit())
 	}
 	config.addHostLimit(l.bytes)
@@ -111,7 +130,8 @@ func (s *supervisor) setHostLimit(bytes int64) {
 	if bytes == 0 {
 		err = os.Remove(file)
 	} else {
-		s.Log.Info("derived maxmemory from this host's memory or the master's limit", "bytes", bytes)
+		s.Log.Info("derived maxmemory from the hosts' memory or the master's limit", "bytes", bytes,
+			"own_share", s.hostLimit.share, "smallest_share", s.hostLimit.group.Smallest)
 		text, _ := json.Marshal(limitRecord{limitVersion, bytes}) // it has only numbers
 		err = saveDurably(file, append(text, '\n'))
 	}
@@ -167,6 +187,14 @@ func cgroupLimit(system fs.FS, dir string, limit int64) int64 {
 		if err == nil && bytes > 0 {
 			limit = min(limit, bytes)
 		}
+	}
+	// Version 1 also reveals the limits of ancestors that are outside a container.
+	text, _ := fs.ReadFile(system, path.Join(dir, "memory.stat"))
+	_, rest, _ := strings.Cut(string(text), "hierarchical_memory_limit ")
+	var inherited int64
+	_, err := fmt.Sscan(rest, &inherited)
+	if err == nil && inherited > 0 {
+		limit = min(limit, inherited)
 	}
 	return limit
 }

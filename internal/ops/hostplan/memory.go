@@ -71,6 +71,8 @@ type Memory struct {
 	Evicts bool
 	// Used has the bytes that count toward maxmemory, for each shard whose server responds. That of a group is "".
 	Used map[string]int64 `json:",omitempty"`
+	// NodeLimits has the maxmemory of each cluster node that responds.
+	NodeLimits []int64 `json:",omitempty"`
 	// Stored are the shards that have data files of some size.
 	Stored []string `json:",omitempty"`
 }

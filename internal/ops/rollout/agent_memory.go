@@ -40,6 +40,9 @@ func (h *agent) measureMemory(ctx context.Context, before, after setup) *hostpla
 		if usage != nil {
 			m.Used[server.Shard], m.Evicts = usage.UsedBytes, m.Evicts || usage.Evicts
 		}
+		if usage != nil && server.Shard != "" {
+			m.NodeLimits = append(m.NodeLimits, usage.MaxMemory)
+		}
 	}
 	return m
 }

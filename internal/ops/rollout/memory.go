@@ -32,17 +32,28 @@ func (r *run) presentLimit() int64 {
 	return slices.Max(masters)
 }
 
-// mastersOwnLimit returns the maxmemory that the master's supervisor has derived, or 0.
+// mastersOwnLimit returns the maxmemory that the master's supervisor has derived, or 0. Each shard of a
+// cluster derives its own, and only the highest is known to fit the data of all.
 //
 // Rule: M-141.
 func (r *run) mastersOwnLimit() int64 {
+	var limits []int64
 	for _, m := range r.members {
 		data := m.plan.Data
-		if m.before.IsMaster && m.Files().LeavesLimitToHost() && data != nil && data.Usage != nil && data.Before.MaxMemory == 0 {
-			return data.Usage.MaxMemory
+		if !m.Files().LeavesLimitToHost() || data == nil || data.Before.MaxMemory != 0 {
+			continue
+		}
+		if m.before.IsMaster && data.Usage != nil {
+			limits = append(limits, data.Usage.MaxMemory)
+		}
+		if m.plan.Memory != nil {
+			limits = append(limits, m.plan.Memory.NodeLimits...)
 		}
 	}
-	return 0
+	if len(limits) == 0 || slices.Contains(limits, 0) {
+		return 0
+	}
+	return slices.Max(limits)
 }
 
 // planWithLimit has the hosts check the files with the present maxmemory. If their replies call for another,

@@ -96,12 +96,13 @@ func TestLocalLeavesTheLimitToTheHostsUntilApplyHasOne(t *testing.T) {
 	s.applies("own") // no host reports its memory
 	require.True(t, s.hosts["b"].files.LeavesLimitToHost())
 
-	// The group is too full for a first limit, and keeps the one that its master has.
+	// The group is too full for a first limit, and keeps the highest that a master has.
 	s.setMemory(470, map[string]int64{"a": 1000, "b": 1000, "c": 1000})
 	measure := s.hosts["a"].adjust
 	s.hosts["a"].adjust = func(p *Plan) {
 		measure(p)
-		p.Data = &hostplan.DataChange{Usage: &hostplan.Usage{MaxMemory: 496 * megabyte}}
+		p.Data = &hostplan.DataChange{Usage: &hostplan.Usage{MaxMemory: 400 * megabyte}}
+		p.Memory.NodeLimits = []int64{400 * megabyte, 496 * megabyte}
 	}
 	s.applies("own")
 	s.hasLimit(496, "a", "b", "c")

@@ -22,6 +22,7 @@ type Registration struct {
 	// The reply omits these fields if they are zero. MasterID is sent with Standing, for a cluster node.
 	FinalOffset                 string
 	NewestRevision, MasterLimit int64
+	Share                       membership.GroupShare
 	Standing                    membership.Standing
 	MasterID                    string
 }
@@ -54,6 +55,12 @@ func (r *Registration) Reply() resp.Value {
 	}
 	if r.MasterLimit > 0 {
 		add(membership.MasterLimit, strconv.FormatInt(r.MasterLimit, 10))
+	}
+	if r.Share.Smallest > 0 {
+		add(membership.SmallestShare, strconv.FormatInt(r.Share.Smallest, 10))
+		if r.Share.IsComplete {
+			add(membership.AllShares, "yes")
+		}
 	}
 	if r.Standing != "" {
 		add("standing", string(r.Standing))

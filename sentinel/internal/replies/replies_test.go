@@ -29,6 +29,8 @@ func TestOptionalFieldsOfARegistration(t *testing.T) {
 	}{
 		{Registration{}, nil},
 		{Registration{FinalOffset: "7", MasterLimit: 9}, []string{"final-offset", "7", "master-maxmemory", "9"}},
+		{Registration{Share: membership.GroupShare{Smallest: 8}}, []string{"smallest-share", "8"}},
+		{Registration{Share: membership.GroupShare{Smallest: 8, IsComplete: true}}, []string{"smallest-share", "8", "all-shares", "yes"}},
 		{Registration{Standing: membership.Named}, []string{"standing", "named", "master-id", ""}},
 	} {
 		var got []string

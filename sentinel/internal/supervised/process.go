@@ -1,6 +1,7 @@
 package supervised
 
 import (
+	"cmp"
 	"strconv"
 	"time"
 
@@ -20,6 +21,7 @@ type Process struct {
 	FilesOutdatedUntil time.Duration
 	Revision           Revision
 	LastBackup         int64 // Unix seconds, or 0 if there is none
+	MemoryShare        int64 // bytes, or 0 if its supervisor does not derive maxmemory
 }
 
 // MarkSupervised records that a supervisor has registered the server.
@@ -37,6 +39,16 @@ func (p *Process) RecordReport(conditions map[string]string, now time.Duration) 
 		p.FilesOutdatedUntil = now + filesReportTTL
 	}
 	p.LastBackup, _ = strconv.ParseInt(conditions[membership.LastBackup], 10, 64) // 0 if there is none
+	p.MemoryShare, _ = strconv.ParseInt(conditions[membership.OwnShare], 10, 64)
+}
+
+// AddShare returns the share of a group that also has this server.
+func (p *Process) AddShare(group membership.GroupShare) membership.GroupShare {
+	if p.MemoryShare > 0 {
+		group.Smallest = min(p.MemoryShare, cmp.Or(group.Smallest, p.MemoryShare))
+	}
+	group.IsComplete = group.IsComplete && p.IsSupervised
+	return group
 }
 
 // FinalOffset is where the replication stream of a stopping master process ends, and how long its
