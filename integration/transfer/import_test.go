@@ -65,7 +65,7 @@ func TestImportUnderWrites(t *testing.T) {
 
 		_, err := source.Do(source.ServerAddr, "app", "SET", "forgotten", "1")
 		require.ErrorContains(t, err, "NOREPLICAS")
-		require.Contains(t, testbed.Texts(sourceReplicas[0].Admin("CONFIG", "GET", "min-replicas-to-write")), "1000000")
+		group{old, t}.awaitSetting("min-replicas-to-write", "1000002", sourceReplicas...)
 		master.Crash()
 		g.StartMissing()
 		require.NoError(t, app.Verify(site.Patience))

@@ -118,8 +118,15 @@ func (o *importCommand) run(ctx context.Context, g *transfer.Group, _ []string) 
 		return r, []string{fmt.Sprintf("%s follows %s with %s, %s behind.", r.Master, r.Source, keys, plural.Count(int(r.LagBytes), "byte")),
 			"Within 24 hours, repeat the command with --finish or --abort."}, err
 	}
-	text := []string{fmt.Sprintf("The import is %s. %s has %s and accepts writes.", r.State, r.Master, keys)}
-	if len(r.Fenced) > 0 {
+	writes := "accepts"
+	if r.IsGroupFenced {
+		writes = "refuses"
+	}
+	text := []string{fmt.Sprintf("The import is %s. %s has %s and %s writes.", r.State, r.Master, keys, writes)}
+	switch {
+	case r.IsFenceKept:
+		text = append(text, "The group of "+r.Source+" refuses writes, also after restarts. To roll back, run on its master: "+strings.Join(r.Undo, "; "))
+	case len(r.Fenced) > 0:
 		text = append(text, "Writes are refused until a restart on "+strings.Join(r.Fenced, ", ")+". To undo that, run there: "+strings.Join(r.Undo, "; "))
 	}
 	return r, text, err

@@ -38,6 +38,10 @@ type Import struct {
 	// Undo are the commands that make the servers in Fenced accept writes again.
 	Undo   []string `json:"undo,omitempty"`
 	Fenced []string `json:"fenced,omitempty"`
+	// IsFenceKept says that the source's supervisors keep the fence through restarts, and lift it together.
+	IsFenceKept bool `json:"fence_kept,omitempty"`
+	// IsGroupFenced says that the group itself refuses writes, as the source of an earlier import.
+	IsGroupFenced bool `json:"group_fenced,omitempty"`
 }
 
 // Importer runs one step of an import.
@@ -284,7 +288,7 @@ func (i *Importer) Finish(ctx context.Context) error {
 		err = i.drainSource(ctx)
 	}
 	if err == nil {
-		err = i.end(ctx, i.fenceReplicas)
+		err = i.end(ctx, i.completeFence)
 	}
 	if err != nil {
 		return fmt.Errorf("%w. The import is incomplete: repeat the command with --finish to continue, or with --abort", err)
@@ -344,28 +348,6 @@ func (i *Importer) drainSource(ctx context.Context) error {
 	shared.Complete, shared.ReplID = true, i.source.position().replID
 	i.Result.LagBytes = 0
 	return i.writeMarks(ctx, i.marks, shared)
-}
-
-func undoCommands(before []setting) (commands []string) {
-	for _, each := range before {
-		if !slices.Contains(fence, each) {
-			commands = append(commands, "CONFIG SET "+each[0]+" "+each[1])
-		}
-	}
-	if len(commands) == 0 { // an earlier import has stopped the writes
-		return []string{"CONFIG SET min-replicas-to-write 0"}
-	}
-	return commands
-}
-
-func (i *Importer) fenceReplicas(ctx context.Context) {
-	before := i.marks.shared().Source
-	if before == nil {
-		return
-	}
-	_ = i.source.refresh(ctx) // a source that has been shut down lists no replicas
-	i.Result.Undo = undoCommands(before)
-	i.Result.Fenced = append([]string{i.source.address}, i.configureReplicas(ctx, i.source, fence)...)
 }
 
 // Abort opens the group with the data that it has, and lets the source accept writes again.

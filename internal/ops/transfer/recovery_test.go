@@ -79,7 +79,7 @@ func TestOperatorsMaintenanceContinues(t *testing.T) {
 // Rule: M-43.
 func TestAbortAfterAllServersHaveRestarted(t *testing.T) {
 	l := newGroup(t, 0)
-	old := l.start("old", "min-replicas-to-write "+fenceReplicas)
+	old := l.start("old", "min-replicas-to-write 1000000")
 	source := Source{Address: old.Addr()}
 	l.script("MAINTENANCE", reply.Fields{"maintenance": "yes"})
 	l.refusesImport("run: gosentinel maintenance off m", source, abort)

@@ -27,12 +27,6 @@ type Source struct {
 	LeaveWritable bool
 }
 
-// fenceReplicas is more replicas than any master has. Unlike a pause or a demotion, requiring them
-// fails each write visibly, and does not make the source's own Sentinels fail over.
-const fenceReplicas = "1000000"
-
-var fence = []setting{{"min-replicas-max-lag", "10"}, {"min-replicas-to-write", fenceReplicas}}
-
 const adviceLeaveWritable = "add --leave-source-writable, and stop its applications yourself before --finish"
 
 // checkSource changes nothing.
