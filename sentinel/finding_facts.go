@@ -97,7 +97,7 @@ func (c *Core) masterFacts(m *master) diagnose.Master {
 		IsODown: m.odown, HasMasterRole: m.role == replication.Master, IsClusterNode: m.isClusterNode(), WasImporting: m.copies.wasImporting,
 		HasMinReplicas: m.info.MinReplicas, ReplicasForWrites: m.replicasForWrites(),
 		HasNoGoodReplica: m.rejectsWrites(), HasRejectedWrites: m.hasRejectedWrites(), HasPausedWrites: c.hasPausedWrites(m),
-		IsLoading: m.loading(), Loss: m.copies.restart.Finding(c.now.Mono),
+		IsFenced: m.fence.IsUp(), IsLoading: m.loading(), Loss: m.copies.restart.Finding(c.now.Mono),
 	}
 	if m.serverFailover.IsRunning() {
 		f.FailoverCommandFor = c.now.Mono - m.serverFailover.Since()

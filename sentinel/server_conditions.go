@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/rules/timeline"
+	"gosentinel/internal/wire/syntax"
 	"gosentinel/replication"
 	"gosentinel/sentinel/internal/supervised"
 	"gosentinel/sentinel/status"
@@ -22,6 +23,7 @@ type serverReports struct {
 	conditions supervised.Conditions
 	journals   supervised.Journals
 	final      supervised.FinalOffset
+	fence      membership.Fence
 }
 
 // recordConditions stores what one SENTINEL REGISTER reports about the server at addr. Each registration lists all
@@ -88,6 +90,18 @@ func (c *Core) newestRevision(m *master) (newest int64, complete bool) {
 func (m *master) recordJournal(addr replication.Addr, summary string) {
 	m.journals = slices.DeleteFunc(m.journals, func(j supervised.Journal) bool { return m.instanceAt(j.Addr) == nil })
 	m.journals.Set(addr, summary)
+}
+
+// recordFence returns the highest fence that a member has reported. It keeps that while the servers are down, so that
+// one that has missed an import learns of it. A pending server may have another group's files, and so does not count.
+//
+// Rule: M-43.
+func (m *master) recordFence(role membership.Role, text string) membership.Fence {
+	number, err := syntax.Int(text, 1, membership.MaxFence)
+	if err == nil && role != membership.Pending {
+		m.fence = max(m.fence, membership.Fence(number))
+	}
+	return m.fence
 }
 
 // journalField adds i's journal summary to its row in SENTINEL MASTER or REPLICAS, if its supervisor has reported one.

@@ -20,6 +20,7 @@ func (s *supervisor) conditionArguments() (args []string) {
 		s.fullDisk(),
 		{Code: membership.ReloadRejected, Text: s.reloadFailure(), Step: "Correct its files before the next restart"},
 		s.neededRewrite(),
+		s.fenceCondition(),
 		{Code: membership.FilesOutdated, Text: s.outdatedFiles()},
 		{Code: membership.StopRequested, Text: s.stopRequest()},
 		{Code: membership.StopTimeout, Text: s.reportedStopTimeout()},

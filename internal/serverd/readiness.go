@@ -69,6 +69,9 @@ func (s *supervisor) checkReadiness(ctx context.Context) string {
 		reports = s.register(ctx)
 	}
 	s.data.reports = reports
+	if err == nil {
+		s.followFence(ctx, info, reports)
+	}
 	return cmp.Or(s.keepSocket(), s.data.notDurable, membership.NotReady(reports))
 }
 

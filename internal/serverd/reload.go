@@ -190,7 +190,7 @@ func (s *supervisor) applyChange(ctx context.Context, change Change) error {
 		perCommand = 2 // it accepts only one name and value
 	}
 	var commands [][]string
-	for values := range slices.Chunk(change.values, perCommand) {
+	for values := range slices.Chunk(s.withoutFenceSettings(change.values), perCommand) {
 		commands = append(commands, slices.Concat([]string{"CONFIG", "SET"}, values))
 	}
 	for _, command := range append(commands, change.users...) {

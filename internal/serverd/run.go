@@ -89,6 +89,7 @@ type supervisor struct {
 	runID       string
 	synchronous bool // the group's mode in the latest report
 	pacing      syncPacing
+	fence       fencing
 	stopping    bool     // the server's priority must stay 0
 	known       []string // the Sentinels' addresses
 	clients     map[string]*survey.Asker
@@ -144,6 +145,10 @@ func Run(o Options) (status int, err error) {
 // runServer is Run once the server may start.
 func (s *supervisor) runServer(signals <-chan os.Signal) (status int, err error) {
 	err = s.chooseData()
+	if err != nil {
+		return 0, err
+	}
+	err = s.loadFence()
 	if err != nil {
 		return 0, err
 	}

@@ -2,9 +2,11 @@ package doctor
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 
 	"gosentinel/internal/base/plural"
+	"gosentinel/internal/rules/diagnosis"
 )
 
 // loading reports whether the master of g is loading its data set. Its replicas are then
@@ -101,7 +103,7 @@ func (l *look) unfenced() {
 // writesRefused finds a min-replicas-to-write that is not met now, or cannot be after a failover.
 func (l *look) writesRefused() {
 	for _, g := range l.unlessLoading() {
-		if len(g.views) == 0 {
+		if len(g.views) == 0 || g.isFenced() {
 			continue
 		}
 		left := int64(max(len(g.newest().Replicas)-1, 0)) // the replicas of a new master
@@ -128,6 +130,12 @@ func (l *look) writesRefused() {
 				plural.Count(int(left), "replica"), list(strict)), lower, evidence...)
 		}
 	}
+}
+
+// isFenced reports whether the limit is an import's, which the Sentinels' finding explains.
+func (g group) isFenced() bool {
+	isFence := func(p Problem) bool { return p.Code == diagnosis.Fenced && p.Master == g.name }
+	return slices.ContainsFunc(g.views, func(v view) bool { return slices.ContainsFunc(v.at.Problems, isFence) })
 }
 
 func (i *Instance) rejectsWrites() bool {

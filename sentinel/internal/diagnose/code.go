@@ -80,6 +80,7 @@ const (
 	CodeNoMemoryLimit
 	CodeProxyRefused
 	CodeWritesPaused
+	CodeFenced
 )
 
 type level uint8
@@ -161,6 +162,7 @@ var codes = [...]struct {
 	CodeProxyError:         {"proxy-error", warning},
 	CodeProxyRefused:       {"proxy-refused", warning},
 	CodeWritesPaused:       {"writes-paused", warning},
+	CodeFenced:             {"fenced", warning},
 	CodeSyncBlocked:        {"sync-blocked", warning},
 	CodeSyncActivating:     {"sync-activating", warning},
 	CodeSyncMemberMissing:  {"sync-member-missing", warning},

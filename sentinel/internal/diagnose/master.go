@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"gosentinel/internal/rules/advice"
+	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/wire/syntax"
 	"gosentinel/sentinel/internal/refusal"
 	"gosentinel/sentinel/status"
@@ -63,16 +64,20 @@ func (s *Snapshot) findDataRisks(found *List) {
 	if m.IsLoading { // its replicas cannot connect, which is not their fault
 		found.Add(CodeLoading, m.Subject, "%s", refusal.Loading)
 	}
+	if m.IsFenced {
+		found.Add(CodeFenced, m.Subject, "gosentinel import has moved the data to another group, and this one refuses writes on purpose").
+			Advise("Point the applications to the new group, and remove this one. Only to roll back, without the new group's writes, send %s to the master", membership.LiftFence)
+	}
 	if !s.IsServing() {
 		return
 	}
 	if m.Successor != "" {
 		found.Add(CodeHandover, m.Subject, "the master reports that it replicates from %s, which reports the master role", m.Successor)
 	}
-	if m.HasNoGoodReplica {
+	if m.HasNoGoodReplica && !m.IsFenced {
 		found.Add(CodeFewGoodReplicas, m.Subject, "the master has no good replica for min-replicas-to-write and rejects writes")
 	}
-	if m.HasRejectedWrites {
+	if m.HasRejectedWrites && !m.IsFenced {
 		found.Add(CodeFewGoodReplicas, m.Subject, TooFewGoodReplicas)
 	}
 	if !s.NeedsCandidate() {

@@ -87,6 +87,8 @@ type Master struct {
 	ReplicasForWrites int
 	// HasNoGoodReplica and HasRejectedWrites are the two signs that min-replicas-to-write stops writes.
 	HasNoGoodReplica, HasRejectedWrites bool
+	// IsFenced says that an import has set it so on purpose.
+	IsFenced bool
 	// HasPausedWrites says that writes have been blocked for ForgottenPause.
 	HasPausedWrites bool
 	// FailoverCommandFor is for how long the server has been running a FAILOVER command, or 0.

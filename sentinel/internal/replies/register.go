@@ -24,6 +24,7 @@ type Registration struct {
 	NewestRevision, MasterLimit int64
 	Share                       membership.GroupShare
 	Standing                    membership.Standing
+	Fence                       membership.Fence
 	MasterID                    string
 }
 
@@ -61,6 +62,9 @@ func (r *Registration) Reply() resp.Value {
 		if r.Share.IsComplete {
 			add(membership.AllShares, "yes")
 		}
+	}
+	if r.Fence > 0 {
+		add(membership.FenceField, strconv.FormatInt(int64(r.Fence), 10))
 	}
 	if r.Standing != "" {
 		add("standing", string(r.Standing))
