@@ -78,10 +78,13 @@ func TestLocalProxyThroughRoutineChanges(t *testing.T) {
 	require.Regexp(t, "(?s)WRONGPASS.*Nothing was installed", refused("gosentinel install-proxy proxy-mymaster.conf --timeout 2s"))
 	require.Equal(t, read(t, s.bed.Dir+"/mymaster/clients/proxy-mymaster.conf"), h.run("cat /etc/gosentinel/proxy-mymaster.conf"))
 
-	// The retirement of a password that a proxy still sends names the proxy's host.
+	// A proxy of 0.9.0 reports no passwords, so only the test after the retirement names its host.
+	h.installPackage(fixture.Released(t, "ab6a0480"))
+	h.run("gosentinel restart-proxies")
 	s.run(apply + " --rotate local-proxy")
 	require.Regexp(t, "cannot log in.*"+regexp.QuoteMeta(h.IP)+`.*\nstatus 5`, s.run(apply+" --retire local-proxy 2>&1 || echo status $?"))
 	require.Contains(t, h.script(`redis-cli -u "$(cat app-url)" SET greeting hello`), "OK", "the check must not stop that proxy")
+	h.installPackage(s.programs.Ours)
 	s.installProxy("mymaster")
 
 	// Only root may use this port. The next start of the service must not get a file that has failed.

@@ -96,6 +96,7 @@ func TestRotationInAGroup(t *testing.T) {
 	old := s.run("cat mymaster/clients/app.pass")
 	require.Contains(t, s.run(s.commands(heading)[0]+",admin"), s.block(heading, 2)[0])
 	require.Contains(t, s.hosts[0].run("gosentinel cli AUTH app "+old), "OK")
+	s.writer.Stop() // it has the old password
 	s.run(s.block(heading, 2)[0] + ",admin")
 	s.requireEverywhere("AUTH app "+old, "WRONGPASS")
 	s.requireEverywhere("AUTH app $(cat ../clients/app.pass)", "OK")

@@ -93,8 +93,8 @@ func FailedProxyLogins(log []Fields) (hosts []string) {
 		if err != nil || age > recentLoginSeconds || entry["reason"] != "auth" || entry["username"] != localProxyUser {
 			continue
 		}
-		source := clientIP(entry["client-info"], "addr")
-		if source.IsValid() && source != clientIP(entry["client-info"], "laddr") {
+		source := ClientIP(entry["client-info"], "addr")
+		if source.IsValid() && source != ClientIP(entry["client-info"], "laddr") {
 			hosts = append(hosts, source.String())
 		}
 	}
@@ -105,15 +105,15 @@ func FailedProxyLogins(log []Fields) (hosts []string) {
 func LocalProxyHosts(list string) (hosts []string) {
 	for line := range strings.Lines(list) {
 		if slices.Contains(strings.Fields(line), "user="+localProxyUser) {
-			hosts = append(hosts, clientIP(line, "addr").String())
+			hosts = append(hosts, ClientIP(line, "addr").String())
 		}
 	}
 	slices.Sort(hosts)
 	return slices.Compact(hosts)
 }
 
-// clientIP returns the zero value if a line of CLIENT LIST has no IP in that field.
-func clientIP(line, field string) netip.Addr {
+// ClientIP returns the zero value if a line of CLIENT LIST has no IP in that field.
+func ClientIP(line, field string) netip.Addr {
 	_, rest, _ := strings.Cut(line, " "+field+"=")
 	value, _, _ := strings.Cut(rest, " ")
 	address, _ := netip.ParseAddrPort(value)

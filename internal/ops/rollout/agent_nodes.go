@@ -211,7 +211,7 @@ func (h *agent) askAsAdmin(ctx context.Context) (replies []Reply) {
 }
 
 func (s setup) askAsAdmin(ctx context.Context, host string, command Command) (value any, err error) {
-	k := slices.IndexFunc(s.servers, func(node server) bool { return node.Shard == command.Shard })
+	k := slices.IndexFunc(s.servers, func(node server) bool { return cmp.Or(node.Shard, groupServer) == command.Shard })
 	if (len(s.servers) == 0 && !s.files.IsWitness()) || (k < 0 && command.Shard != "") {
 		return nil, errors.New("the host has no usable configuration for that node")
 	}

@@ -16,8 +16,8 @@ import (
 const proxyLoginTime = 10 * time.Second
 
 // checkLocalProxies reports the proxies that still send a retired password. Their open connections keep
-// working, so they would otherwise fail only at the next failover. No server shows which password a client
-// has sent, so the evidence exists only after the retirement.
+// working, so they would otherwise fail only at the next failover. checkRetirement cannot see a proxy that
+// reports nothing, so the evidence against that one exists only after the retirement.
 //
 // Rule: M-131.
 func (r *run) checkLocalProxies(ctx context.Context) error {

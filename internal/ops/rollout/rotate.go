@@ -69,27 +69,28 @@ func (r *run) delivered(name string) (files [][]byte) {
 	return files
 }
 
-// planRotation decides the steps for --rotate, --retire and removals, and shows them.
+// planRotation decides the steps for --rotate, --retire, --revoke and removals, and shows them.
 //
 // Rule: M-130.
 func (r *run) planRotation(context.Context) error {
 	rotated, rotateErr := r.passwordFiles("--rotate", r.Rotate)
 	retired, retireErr := r.passwordFiles("--retire", r.Retire)
-	err := errors.Join(rotateErr, retireErr)
+	revoked, revokeErr := r.passwordFiles("--revoke", r.Revoke)
+	err := errors.Join(rotateErr, retireErr, revokeErr)
 	if err != nil {
 		return err
 	}
 	files := r.dir.PasswordFiles()
-	r.rotation = rotation{}
+	r.rotation, r.revoked = rotation{}, revoked
 	for _, name := range rotated {
 		r.rotation[name] = hostplan.RemainingSteps(name, files[name], r.delivered(name))
 	}
-	for _, name := range retired {
+	for _, name := range slices.Concat(retired, revoked) {
 		switch {
 		case hostplan.IsInternal(name):
-			return fmt.Errorf("--retire is only for passwords that clients hold; --rotate %s also retires the old password", secretList(name))
+			return fmt.Errorf("--retire and --revoke are only for passwords that clients hold; --rotate %s also retires the old password", secretList(name))
 		case slices.Contains(rotated, name):
-			return fmt.Errorf("the clients of %s need the new password before the old one is retired, so use --rotate and --retire in separate runs", secretList(name))
+			return fmt.Errorf("the clients of %s need the new password before the old one is retired, so rotate and retire it in separate runs", secretList(name))
 		case !hostplan.CanRetire(files[name], r.delivered(name)):
 			return fmt.Errorf("not every host has completed the change to the new password of %s; first run %s", secretList(name), r.rotateCommand(name))
 		case len(hostplan.Passwords(files[name])) > 1:
@@ -109,6 +110,7 @@ func (r *run) planRotation(context.Context) error {
 	r.resumeRotations()
 	r.showRotation(r.rotation)
 	r.showRotation(r.lockout.again)
+	r.showRevocation()
 	return nil
 }
 
@@ -117,6 +119,15 @@ func (r *run) showRotation(p rotation) {
 		names := p.with(step)
 		if len(names) > 0 {
 			r.Print(fmt.Sprintf("Then, on every host: %s of %s", step, secretList(names...)))
+		}
+	}
+}
+
+func (r *run) showRevocation() {
+	for _, name := range r.revoked {
+		r.Print("Then, on every host: close the connections of " + secretList(name))
+		if r.rotation[name] == nil {
+			r.warn(secretList(name) + " has only one password, which stays valid. If that one has leaked, first run " + r.rotateCommand(name))
 		}
 	}
 }

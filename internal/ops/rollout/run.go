@@ -22,9 +22,11 @@ type Options struct {
 	Revert, Force bool
 	// Rotate and Retire name the secrets that get a new password, and those that lose their old ones.
 	Rotate, Retire []string
-	Timeout        time.Duration // of each wait
-	Print          func(line string)
-	Report         Reporter // may be nil
+	// Revoke is Retire for leaked passwords: it ignores who uses them, and closes the users' connections.
+	Revoke  []string
+	Timeout time.Duration // of each wait
+	Print   func(line string)
+	Report  Reporter // may be nil
 	// Confirm returns an error if a running group must not be changed.
 	Confirm func() error
 }
@@ -57,6 +59,9 @@ type run struct {
 	recreated []string
 	rotation  rotation
 	lockout   lockout
+	// revoked has the password files of Revoke, and beforeRetirement all password files as the run found them.
+	revoked          []string
+	beforeRetirement hostplan.Files
 	// shortfalls describe what this run could not achieve, although it has continued.
 	shortfalls []string
 }
@@ -76,6 +81,7 @@ var preparation = []phase{
 	{"check the clients", (*run).checkClients},
 	{"check the shards", (*run).checkShards},
 	{"plan the rotation", (*run).planRotation},
+	{"check the proxies", (*run).checkRetirement},
 	{"confirm", (*run).confirm},
 }
 
@@ -91,6 +97,7 @@ var delivery = []phase{
 	{"spread masters", (*run).spreadMasters},
 	{"verify", (*run).verify},
 	{"rotate passwords", (*run).rotatePasswords},
+	{"close connections", (*run).closeRevoked},
 	{"lock out hosts", (*run).lockOutHosts},
 	{"check local proxies", (*run).checkLocalProxies},
 }

@@ -77,6 +77,7 @@ func (s *session) lockedOut(u *upstream) bool {
 func (s *session) becomes(to identity, f fallback, raw []byte, then func(*request)) *request {
 	r := s.changeState(f, raw, func(r *request) {
 		s.identity, s.authenticated = to, true
+		s.worker.noteLogin(to.login)
 		if s.state != nil {
 			s.markStale(nil) // its own connections follow before its next command
 		}

@@ -164,6 +164,9 @@ func (c *conn) expect(raw []byte, check func(reply []byte)) {
 			c.endHandshake()
 			c.measureHandshake()
 			c.upstream.connected()
+			if c.lane != barrierLane && !c.upstream.isMember { // those have the proxy's own login
+				c.worker.noteLogin(c.pool.identity.login)
+			}
 		}
 		c.worker.changed = true
 	})

@@ -77,6 +77,7 @@ type worker struct {
 	active           bool // a request was sent since the last sweep, or one is still in flight
 	timer            time.Time
 
+	freshLogins  map[Login]struct{} // see Engine.Logins
 	handoff      handoff
 	stats        Stats
 	unserved     unserved

@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"strings"
 	"syscall"
+
+	"gosentinel/internal/rules/logins"
 )
 
 const clientNamePrefix = "gosentinel-proxy"
@@ -23,6 +25,8 @@ type Announcement struct {
 	Listeners map[string][]string
 	// ExposedServer is a server without a password that the proxy opens to the network, or "" (P-94).
 	ExposedServer string
+	// Logins are the passwords in use (P-151). The tracker appends them to the name.
+	Logins logins.Report
 }
 
 // ClientName encodes a. Redis allows only printable ASCII without spaces in a name, and some
@@ -73,6 +77,8 @@ func ParseAnnouncement(clientName string) (a Announcement, ok bool) {
 			a.Master = value
 		case "master-error":
 			a.MasterError = value
+		case "logins":
+			a.Logins = logins.Report(value)
 		case "embedded":
 			a.Embedded = value == "yes"
 		case "exposed-server":
@@ -87,7 +93,7 @@ func ParseAnnouncement(clientName string) (a Announcement, ok bool) {
 
 // clientName is the announcement of the open listeners.
 func (s *server) clientName(set *Settings) string {
-	a := Announcement{ID: s.id, Master: set.Master, Embedded: s.child, Listeners: map[string][]string{}}
+	a := Announcement{ID: s.keys.id, Master: set.Master, Embedded: s.child, Listeners: map[string][]string{}}
 	a.ExposedServer = s.tracking.exposure.exposedServer()
 	for _, option := range ListenOptions {
 		for _, address := range option.Addresses(set) {
@@ -98,6 +104,42 @@ func (s *server) clientName(set *Settings) string {
 		}
 	}
 	return a.ClientName()
+}
+
+// announcedIn adds the report, if there is one, to the proxy's announcement.
+func (r *loginReport) announcedIn(clientName string) string {
+	report := r.current()
+	if report == "" {
+		return clientName
+	}
+	return clientName + announcedField("logins", string(report))
+}
+
+// currentName is the whole announcement to the Sentinels.
+func (l *loop) currentName() string {
+	return l.probe.announcedIn(l.keys.report.announcedIn(l.set.clientName))
+}
+
+// announce renames the connections whose name is outdated.
+func (l *loop) announce() {
+	name := l.currentName()
+	for _, s := range l.sentinels {
+		if s.connected() && s.name != name {
+			s.name = name
+			s.ask(askHello, "HELLO", "3", "SETNAME", name)
+		}
+	}
+}
+
+// announce renames a connection to a cluster node if the report has changed. Unlike CLIENT SETNAME, HELLO needs no permission.
+func (c *asker) announce(keys *keys) error {
+	report := keys.report.current()
+	if report == c.report {
+		return nil
+	}
+	c.report = report
+	_, err := c.do("HELLO", "2", "SETNAME", keys.report.announcedIn(clientNamePrefix+announcedField("id", keys.id)))
+	return err
 }
 
 // boundAddress returns the address of an inherited socket, or fallback.

@@ -13,6 +13,7 @@ import (
 
 	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/rules/cluster"
+	"gosentinel/internal/rules/logins"
 	"gosentinel/internal/sys/respio"
 	"gosentinel/internal/wire/reply"
 	"gosentinel/internal/wire/resp"
@@ -156,6 +157,9 @@ func (n *clusterNode) converse(ctx context.Context, keys *keys, tell chan<- opin
 		return err
 	}
 	for {
+		if err := c.announce(keys); c.broken {
+			return err
+		}
 		o.polledAt = engine.Now()
 		v, err := c.do("CLUSTER", "NODES")
 		if c.broken {
@@ -170,13 +174,7 @@ func (n *clusterNode) converse(ctx context.Context, keys *keys, tell chan<- opin
 		if o.migrations, err = parseMigrations(v.Str); err != nil {
 			return err
 		}
-		for i := range o.nodes {
-			if n := &o.nodes[i]; n.Myself && n.Addr.Port == 0 { // the node has not learned its own address yet
-				if at, err := netip.ParseAddrPort(conn.RemoteAddr().String()); err == nil {
-					n.Addr = replication.Addr{Host: at.Addr().String(), IP: at.Addr().String(), Port: int(at.Port())}
-				}
-			}
-		}
+		fillOwnAddress(o.nodes, conn)
 		o.linked, o.linkErr = false, nil
 		self := cluster.Self(o.nodes)
 		if n.pollsLink && self != nil && !self.Master {
@@ -193,6 +191,17 @@ func (n *clusterNode) converse(ctx context.Context, keys *keys, tell chan<- opin
 		o.timeout = 0
 		c.patience = min(max(nodeTimeout, pollSlack*(engine.Now()-o.polledAt)), engine.SlowServerTimeout)
 		n.rest(ctx)
+	}
+}
+
+// fillOwnAddress takes the address of the node at the other end of conn from that connection, if its reply has none.
+func fillOwnAddress(nodes []cluster.Node, conn net.Conn) {
+	for i := range nodes {
+		if n := &nodes[i]; n.Myself && n.Addr.Port == 0 { // the node has not learned its own address yet
+			if at, err := netip.ParseAddrPort(conn.RemoteAddr().String()); err == nil {
+				n.Addr = replication.Addr{Host: at.Addr().String(), IP: at.Addr().String(), Port: int(at.Port())}
+			}
+		}
 	}
 }
 
@@ -225,6 +234,7 @@ type asker struct {
 	conn     net.Conn
 	patience time.Duration  // for an answer
 	replies  *respio.Reader // nil before the first exchange
+	report   logins.Report  // in its name
 	broken   bool           // it is of no use any more
 }
 

@@ -149,6 +149,7 @@ func (l *loop) run(ctx context.Context) {
 			l.checkHold(ctx)
 			l.look()
 			l.checkMaster(ctx)
+			l.announce()
 			l.checkIsolation(ctx)
 			l.publish(ctx) // also repeats the DNS lookups that are due
 		}
@@ -175,16 +176,14 @@ func (l *loop) leave(begins bool) bool {
 // Rule: P-8.
 func (l *loop) change(ctx context.Context, set *Settings) {
 	login := set.User != l.set.User || set.Password != l.set.Password
-	renamed := set.clientName != l.set.clientName
 	l.set, l.resolver.rules, l.lookAt, l.polledAt = set, set.Map, time.Time{}, time.Time{}
 	for _, s := range l.sentinels {
 		s.seed = slices.Contains(set.Sentinels, s.addr)
 		if login && s.conn != nil && (s.refuses || s.runID == "") {
 			s.conn.Close() // reconnect to log in again; the Sentinel may not know the new password yet
-		} else if renamed {
-			s.ask(askHello, "HELLO", "3", "SETNAME", set.clientName)
 		}
 	}
+	l.announce()
 	for _, addr := range set.Sentinels {
 		l.watch(ctx, addr, true)
 	}
@@ -292,7 +291,7 @@ func (l *loop) hear(ctx context.Context, h heard) {
 		s.conn, s.asked, s.looks, s.runID, s.refuses = h.conn, nil, nil, "", false
 		s.unsent = nil
 		s.servers = serverReport{runIDs: s.servers.runIDs}
-		s.greet(l.set)
+		s.greet(l.set, l.currentName())
 	case h.read && h.value.Kind == resp.Push && !s.confirmsSubscription(h.value):
 		if e := h.value.Elems; len(e) == 3 && e[0].Str == "message" && s.runID != "" && slices.Contains(strings.Fields(e[2].Str), l.set.Master) {
 			l.step(ctx, guard.Notified{Source: s.runID})

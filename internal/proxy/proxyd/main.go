@@ -61,6 +61,7 @@ func Run(ctx context.Context, set Settings, reload <-chan Settings, log *slog.Lo
 		close(done)
 	}()
 	go s.tracking.exposure.run(asking, s.tracking)
+	go s.tracking.watchLogins(asking)
 	if !s.child { // a Sentinel watches its own proxies
 		go s.monitor.notifyWatchdog(asking)
 	}
@@ -184,7 +185,6 @@ func (s *server) finishWrites() {
 
 // server is all that serves one address.
 type server struct {
-	id         string // in its Announcement
 	set        Settings
 	log        *slog.Logger
 	keys       *keys
@@ -213,10 +213,11 @@ func newServer(ctx context.Context, set *Settings, from *former, log *slog.Logge
 	if err != nil {
 		return nil, err
 	}
-	s := &server{id: rand.Text()[:8], set: *set, log: log, keys: &keys{networkAddresses: networkAddresses}, doors: doors{}, successors: make(chan successor), child: set.Parent != nil, told: map[string]string{}}
+	s := &server{set: *set, log: log, keys: &keys{id: rand.Text()[:8], networkAddresses: networkAddresses}, doors: doors{}, successors: make(chan successor), child: set.Parent != nil, told: map[string]string{}}
 	s.keys.names.protect(configs, set)
 	s.keys.now.Store(configs)
 	s.keys.login.Store(set.serverLogin())
+	s.keys.report.setOwn(set)
 	if set.BorrowedCertificate {
 		s.keys.gate = newCertificateGate(set, s.keys, log)
 	}
@@ -304,6 +305,7 @@ func (s *server) reload(ctx context.Context, next Settings) error {
 	}
 	configs.logWarnings(s.log)
 	s.keys.login.Store(next.serverLogin())
+	s.keys.report.setOwn(&next)
 	s.doors, s.set = doors, next
 	s.doors.open()
 	s.engine.SetLimits(s.applyMemoryLimits())

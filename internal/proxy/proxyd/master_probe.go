@@ -94,20 +94,13 @@ func (p *masterProbe) hurry(unreachable string) {
 // isUndecided reports whether a new master has neither passed a probe nor been reported.
 func (p *masterProbe) isUndecided() bool { return p.master != "" && !p.passed && p.problem == "" }
 
-// probeMaster advances the probe. It repeats the announcement after each failure, which also covers
-// a Sentinel that has reconnected and a reload that has replaced the name.
+// probeMaster advances the probe.
 func (l *loop) probeMaster(ctx context.Context) {
 	master := l.master
 	readiness := monitor{tracking: &l.tracking}
 	probe := func() error { return readiness.checkServers(ctx, []engine.Node{master}, masterProbeTimeout) }
-	announce := l.probe.advance(time.Now(), master.Name, probe)
-	if !announce {
-		return
-	}
-	for _, s := range l.sentinels {
-		if s.connected() {
-			s.ask(askHello, "HELLO", "3", "SETNAME", l.probe.announcedIn(l.set.clientName))
-		}
+	if l.probe.advance(time.Now(), master.Name, probe) {
+		l.announce()
 	}
 }
 

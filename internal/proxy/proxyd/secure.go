@@ -24,6 +24,8 @@ type keys struct {
 	login atomic.Pointer[serverLogin] // read for each new connection
 	gate  *certificateGate            // nil if the client certificate is the proxy's own
 
+	id        string // in the proxy's Announcement
+	report    loginReport
 	sentinels redial.Dialer
 	names     serverNames
 	// networkAddresses returns the addresses of this host that a loopback server takes for remote ones.

@@ -34,6 +34,7 @@ type sentinel struct {
 	end      context.CancelFunc
 	conn     net.Conn // nil = it is not connected
 	runID    string   // "" = it has not told yet
+	name     string   // of the connection
 	// twin is the same Sentinel at another address: while that one is connected this one is left alone. nil = there is none.
 	twin    *sentinel
 	asked   []asked // what it has to answer, the oldest first
@@ -193,7 +194,7 @@ func (s *sentinel) flush() {
 }
 
 // greet is what each connection begins with.
-func (s *sentinel) greet(set *Settings) {
+func (s *sentinel) greet(set *Settings, name string) {
 	hello := []string{"HELLO", "3"}
 	if set.Password != "" {
 		user := set.User
@@ -202,7 +203,8 @@ func (s *sentinel) greet(set *Settings) {
 		}
 		hello = append(hello, "AUTH", user, set.Password)
 	}
-	s.ask(askHello, append(hello, "SETNAME", set.clientName)...)
+	s.name = name
+	s.ask(askHello, append(hello, "SETNAME", name)...)
 	s.ask(askKind, "INFO", "server")
 	s.ask(askRunID, "SENTINEL", "MYID")
 	s.ask(askNothing, "PING")
