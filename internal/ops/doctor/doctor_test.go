@@ -136,7 +136,7 @@ func with(f Fields, name, value string) Fields {
 //
 // Rule: O-70.
 func TestTable(t *testing.T) {
-	require.Len(t, Checks, 69)
+	require.Len(t, Checks, 70)
 	for i, c := range Checks {
 		require.NotEmpty(t, c.Means)
 		require.Equal(t, i, slices.IndexFunc(Checks, func(o Check) bool { return o.ID == c.ID }))

@@ -36,6 +36,8 @@ type Facts struct {
 	Access    Access
 	// BackupAges has the age of the newest scheduled backup on this host, for each group that has a schedule.
 	BackupAges map[string]time.Duration
+	// UnitProcesses are those of this host.
+	UnitProcesses []UnitProcess
 }
 
 // Sentinel is what one Sentinel says, and what was seen of it.

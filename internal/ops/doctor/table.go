@@ -73,5 +73,6 @@ var Checks = []Check{
 	{"clock", "Clocks differ by more than one second.", (*look).clock},
 	{"tls-expiry", "A certificate is rejected or expires within 30 days.", (*look).tlsExpiry},
 	{"connections", "A node uses over 80% of `maxclients`.", (*look).connections},
+	{"replaced-files", "A service on this host still runs a program or library that an upgrade has replaced.", (*look).replacedFiles},
 	{"versions", "Sentinels or instances run different versions.", (*look).versions},
 }
