@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
@@ -83,6 +84,7 @@ func (known clientLogins) tags() (tags []logins.Tag) {
 func (t *tracking) watchLogins(ctx context.Context) {
 	known, ticker := clientLogins{}, time.NewTicker(loginSamplePeriod)
 	defer ticker.Stop()
+	var masters []netip.AddrPort
 	for {
 		select {
 		case <-ctx.Done():
@@ -94,23 +96,30 @@ func (t *tracking) watchLogins(ctx context.Context) {
 		}
 		cutOff := known.advance(time.Now(), t.engine.Logins())
 		t.keys.report.replace(&t.keys.report.clients, known.tags())
-		if cutOff != nil {
-			t.closeRevoked(ctx, cutOff)
+		previous := masters
+		masters = t.masterAddresses(ctx)
+		// A failover explains the loss, and the new master must not get another handshake from each proxy (P-124).
+		if cutOff != nil && masters != nil && (previous == nil || slices.Equal(masters, previous)) {
+			t.closeRevoked(ctx, masters[0], cutOff)
 		}
 	}
+}
+
+func (t *tracking) masterAddresses(ctx context.Context) (masters []netip.AddrPort) {
+	state, _ := t.snapshot(ctx, false) // it has no nodes after an error
+	for _, n := range state.nodes {
+		if n.Addr.IsValid() && !n.Standby {
+			masters = append(masters, n.Addr)
+		}
+	}
+	return masters
 }
 
 // closeRevoked passes a server's CLIENT KILL USER on to the idle clients whose password no longer works. It makes one
 // attempt, to spare a server that is in trouble. A client that it misses is closed at its next command.
 //
 // Rule: P-152.
-func (t *tracking) closeRevoked(ctx context.Context, cutOff []engine.Login) {
-	state, _ := t.snapshot(ctx, false) // it has no nodes after an error
-	k := slices.IndexFunc(state.nodes, func(n engine.Node) bool { return n.Addr.IsValid() && !n.Standby })
-	if k < 0 {
-		return
-	}
-	master := state.nodes[k].Addr
+func (t *tracking) closeRevoked(ctx context.Context, master netip.AddrPort, cutOff []engine.Login) {
 	conn, err := t.keys.dial(ctx, master.String(), t.keys.forClients(master), engine.SlowServerTimeout)
 	if err != nil {
 		return
