@@ -116,8 +116,8 @@ func (l *load) lost(t *testing.T, master *testbed.Redis) (acked, lost int) {
 }
 
 // Masters are switched while eight clients write. A coordinated failover loses no acknowledged write,
-// even with a Redis Sentinel among the voters, and delays writers by milliseconds. The plain failovers
-// of Redis Sentinel and gosentinel run for comparison.
+// even with a Redis Sentinel among the voters, and delays writers by milliseconds. So does a plain one.
+// Redis Sentinel's own failover runs for comparison.
 //
 //	go test -C integration -run TestSwitchoversUnderWrites -v -args -switchovers 50
 //
@@ -132,11 +132,14 @@ func TestSwitchoversUnderWrites(t *testing.T) {
 	}{
 		{"coordinated", []testbed.Kind{o, o, o}, []string{"COORDINATED"}, true},
 		{"coordinated, an original votes", []testbed.Kind{o, o, x}, []string{"COORDINATED"}, true},
-		{"plain", []testbed.Kind{o, o, o}, nil, false},
+		{"plain, an original votes", []testbed.Kind{o, o, x}, nil, true},
 		{"plain, originals", []testbed.Kind{x, x, x}, nil, false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			fixture.NeedsOriginal(t)
+			if tc.words == nil {
+				tier.Gate(t)
+			}
 			if !tc.keeps && *switchovers < 20 {
 				tier.NotApplicable(t, "this case only measures, with a count of 20 or more")
 			}

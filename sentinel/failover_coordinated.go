@@ -34,7 +34,7 @@ func (f *failover) awaitsSwitchover() bool {
 func (c *Core) beginSwitchover(m *master) {
 	f := &m.failover
 	r := f.promoted
-	invariant.That(m.infoEntryOf(r) != nil, "G-17", "switchover target %s is not listed by the master", r.name)
+	invariant.That(m.infoEntryOf(r) != nil || f.switchover.Fallback.IsAllowed, "G-17", "switchover target %s is not listed by the master", r.name)
 	c.logLine(event.LevelNotice, fmt.Sprintf("Coordinated failover of '%s': pausing writes to switch to %s, with a timeout of %d ms", m.name, r.name, ms(f.manualOptions.timeout)))
 	f.switchover.Since = c.now.Mono
 	c.pauseWriters(m, pending{kind: sendFailover, inst: &m.instance})
@@ -50,7 +50,7 @@ func (c *Core) sendFailover(m *master) {
 	// The master compares addresses as text, so the command must name the replica as the master's INFO does.
 	as := m.infoEntryOf(f.promoted)
 	if as == nil {
-		c.abortSwitchover(m, "the replica has disconnected from the master", false)
+		c.abortSwitchover(m, textNotListed, false)
 		return
 	}
 	if m.connected() && c.confirmLeadOrAbort(m) {
@@ -82,16 +82,21 @@ func (c *Core) requestReplicaAck(r *replica) {
 }
 
 // releaseSwitchover releases what a coordinated failover holds: the connection for acknowledgement requests, and the pause on the
-// master. It runs however the attempt ends, so that writers need not wait for the pause to expire.
+// master. It runs however the attempt ends, so that writers need not wait for the pause to expire. A plain failover lets it
+// expire, because CLIENT UNPAUSE would also end a pause with which the operator protects that command.
 func (c *Core) releaseSwitchover(m *master) {
 	h := &m.failover.switchover
-	if h.AckLink != 0 {
+	c.closeAckLink(m)
+	if h.IsPaused && !h.Fallback.IsAllowed {
+		c.unpause(&m.instance)
+	}
+	h.IsPaused = false
+}
+
+func (c *Core) closeAckLink(m *master) {
+	if h := &m.failover.switchover; h.AckLink != 0 {
 		c.emitNow(Hangup{Link: h.AckLink})
 		h.AckLink = 0
-	}
-	if h.IsPaused {
-		c.unpause(&m.instance)
-		h.IsPaused = false
 	}
 }
 
@@ -102,7 +107,7 @@ func (c *Core) releaseSwitchover(m *master) {
 func (c *Core) handleSwitchoverReply(m *master, v resp.Value) {
 	f := &m.failover
 	h := &f.switchover
-	if !f.awaitsSwitchover() {
+	if !f.awaitsSwitchover() || h.Fallback.HasBegun() {
 		return
 	}
 	c.touch(&m.node)
@@ -127,10 +132,11 @@ func (c *Core) handleSwitchoverReply(m *master, v resp.Value) {
 func (c *Core) applyInfoToSwitchover(m *master, askedAt time.Duration) {
 	f := &m.failover
 	c.recordCatchUpTarget(m, askedAt) // a plain manual failover also waits for the master's offset
+	f.switchover.Fallback.ObserveInfo(askedAt, m.role, &m.info)
 	if f.awaitsSwitchover() {
 		// An earlier INFO may predate the command.
 		if askedAt >= f.sentAt && f.switchover.ObserveInfo(m.role, &m.info) {
-			c.abortSwitchover(m, textNotCaughtUp, false)
+			c.abortSwitchover(m, f.whyFailoverEnded(c.now.Mono), false)
 		}
 		return
 	}
@@ -150,18 +156,41 @@ func (c *Core) applyInfoToSwitchover(m *master, askedAt time.Duration) {
 func (c *Core) persistSwitchover(m *master) {
 	f := &m.failover
 	r := f.promoted
+	if f.hasLostTarget() {
+		c.touch(&m.node) // stepSwitchover falls back
+		return
+	}
 	if f.switchover.Step != switchover.Promoting { // that step includes the rewrite
 		c.sendOrder(&r.instance, replication.Addr{}) // r is a master already, but a promotion includes CONFIG REWRITE
 	}
 	f.kind, f.switchover.IsRewritingConfig = attempt.Manual, true
-	f.promotionWasSent, f.sentAt = true, c.now.Mono
 	f.manualOptions.coordinated = false
+	c.awaitOrdinaryPromotion(m)
+}
+
+// awaitOrdinaryPromotion starts the wait of E-53 for the target of a switchover that has just been sent its promotion.
+func (c *Core) awaitOrdinaryPromotion(m *master) {
+	f := &m.failover
+	r := f.promoted
+	f.promotionWasSent, f.sentAt = true, c.now.Mono
 	r.promotionSent = sentPromotion{at: c.now.Mono, on: r.link.cmd.id, runID: r.runID}
 	c.requestInfoNow(&r.instance)
 	c.requestInfoNow(&m.instance)
 }
 
-const textNotCaughtUp = "the replica did not catch up in time"
+const (
+	textNotCaughtUp = "the replica did not catch up in time"
+	textNotListed   = "the replica is not connected to the master"
+)
+
+// whyFailoverEnded explains a FAILOVER that has left the master its role. Before its TIMEOUT, the replica has usually
+// rejected the master's login.
+func (f *failover) whyFailoverEnded(now time.Duration) string {
+	if now < f.switchover.CatchUpLimit(f.manualOptions.timeout)-time.Millisecond {
+		return "the master ended FAILOVER without a switch; check its masterauth and its log"
+	}
+	return textNotCaughtUp
+}
 
 // switchoverDeadline is when the current step times out: the request's TIMEOUT, plus time for the leader to see the result.
 func (f *failover) switchoverDeadline() time.Duration {
@@ -175,9 +204,13 @@ func (c *Core) stepSwitchover(m *master) {
 	f := &m.failover
 	r := f.promoted
 	f.switchover.ObserveRoundTrip(max(r.link.rtt, m.link.rtt)) // slow round trips extend the deadline
-	gone := r.sdown || !r.connected() && r.link.refusals.LastAt > f.sentAt
+	gone := r.isGoneSince(f.sentAt)
 	hasMasterSwitched := m.role == replication.Replica && m.info.Failover == replication.NoFailover && m.infoAt > f.sentAt
 	switch {
+	case f.switchover.Fallback.HasBegun():
+		c.fallBack(m)
+	case f.hasLostTarget():
+		c.abortSwitchover(m, "the replica has restarted", true)
 	// The group has no master now, so the next best replica is promoted as in a plain manual failover.
 	case gone && f.switchover.Step == switchover.FailingOver && hasMasterSwitched:
 		c.releaseSwitchover(m)
@@ -186,6 +219,8 @@ func (c *Core) stepSwitchover(m *master) {
 	case gone:
 		c.abortSwitchover(m, "the replica is unreachable", true)
 	case r.role == replication.Master: // its next INFO completes the switchover
+	case f.switchover.Fallback.IsAllowed && m.isGoneSince(f.switchover.Since): // a promotion does not need the master
+		c.abortSwitchover(m, "the master is unreachable", true)
 	case c.now.Mono < f.switchoverDeadline():
 		c.continueSwitchover(m)
 	case !m.connected():
@@ -195,6 +230,11 @@ func (c *Core) stepSwitchover(m *master) {
 	default:
 		c.abortSwitchover(m, fmt.Sprintf("timed out after %d ms", ms(c.now.Mono-f.switchover.Since)), true)
 	}
+}
+
+// isGoneSince reports whether i is SDOWN, or has refused a connection after the given time and has none now.
+func (i *instance) isGoneSince(at time.Duration) bool {
+	return i.sdown || !i.connected() && i.link.refusals.LastAt > at
 }
 
 // continueSwitchover renews the pause and sends the next command of a switchover that has not timed out. Instead of FAILOVER,
@@ -217,6 +257,8 @@ func (c *Core) continueSwitchover(m *master) {
 	case c.listAndAwaitBlockedClients(m), c.awaitsDNSCheck(m): // both must finish before the role changes
 	case h.IsPaused && (m.failoverEndsPause() || c.switchesWithoutDNS(m)):
 		c.switchRoles(m)
+	case h.Fallback.IsAllowed && m.failoverEndsPause(): // if FAILOVER failed, it would end an operator's own pause
+		c.abortSwitchover(m, "the master refused CLIENT PAUSE", false)
 	default:
 		c.sendFailover(m)
 	}
@@ -225,6 +267,9 @@ func (c *Core) continueSwitchover(m *master) {
 // switchoverDue is when stepSwitchover has work to do without an input. Once the target is a master, only INFO is awaited.
 func (c *Core) switchoverDue(m *master) time.Duration {
 	f := &m.failover
+	if f.switchover.Fallback.HasBegun() {
+		return c.fallbackDue(m)
+	}
 	if f.promoted.role == replication.Master {
 		return farAway
 	}
@@ -233,13 +278,18 @@ func (c *Core) switchoverDue(m *master) time.Duration {
 
 // abortSwitchover aborts a coordinated failover and leaves m as the master, undoing its demotion if necessary. abort
 // says that m may still be running FAILOVER, which must then be aborted too. This counts as a failure of neither the
-// replica nor this Sentinel, so another attempt may start immediately.
+// replica nor this Sentinel, so another attempt may start immediately. A plain failover falls back instead of ending.
 //
-// Rule: G-20.
+// Rule: G-20, G-39.
 func (c *Core) abortSwitchover(m *master, why string, abort bool) {
 	f := &m.failover
-	c.logLine(event.LevelWarning, "Coordinated failover of '"+m.name+"' aborted: "+why)
-	step := f.switchover.Step
+	step, fallback := f.switchover.Step, &f.switchover.Fallback
+	if fallback.HasBegun() {
+		return
+	}
+	if !fallback.IsAllowed {
+		c.logLine(event.LevelWarning, "Coordinated failover of '"+m.name+"' aborted: "+why)
+	}
 	if f.switchover.MayPromote() {
 		f.promoted.unconfirmedPromotion = true // it may still become a master
 	}
@@ -247,10 +297,18 @@ func (c *Core) abortSwitchover(m *master, why string, abort bool) {
 		c.undoOwnDemotion(m)
 	}
 	abort = abort && step == switchover.FailingOver
-	c.event(event.FailoverAbortSlaveTimeout, &m.instance, "")
-	c.endAttempt(m)
+	if fallback.IsAllowed {
+		fallback.Begin(c.now.Mono, why, abort || step >= switchover.Demoting)
+	} else {
+		c.event(event.FailoverAbortSlaveTimeout, &m.instance, "")
+		c.endAttempt(m)
+	}
 	if abort {
 		c.sendFailoverAbort(m)
+	}
+	if f.switchover.Fallback.HasBegun() {
+		c.fallBack(m)
+		c.touch(&m.node)
 	}
 }
 

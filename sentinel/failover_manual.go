@@ -29,6 +29,7 @@ func (c *Core) startManualFailover(m *master, id ReqID, want failoverRequest) {
 		c.abortUnelected(m, "", "Election for '"+m.name+"' aborted in favour of SENTINEL FAILOVER with FORCE")
 	}
 	c.logCoded(event.LevelNotice, event.Event{Code: event.LogManualFailover, Master: m.name}, "Executing user requested FAILOVER of '"+m.name+"'")
+	want.triesSwitchover = !want.coordinated && !want.force && !m.synchronous() && !m.belongsToCluster()
 	c.startRequested(m, want)
 	// The reply is emitted after the start, so that it too waits until the vote is saved (E-40).
 	c.emit(Respond{ID: id, Value: resp.OK})

@@ -35,8 +35,7 @@ func (c *Core) unpause(i *instance) {
 // awaitsUnpause reports whether i is a former master that stays paused until it has replied to its demotion. It is sent no
 // hellos meanwhile, because the pause would block PUBLISH and every command behind it.
 func (i *instance) awaitsUnpause() bool {
-	f := &i.of.failover
-	if i.kind == kindMaster && (f.demoteLater || f.switchover.IsRewritingConfig) && f.switchover.IsPaused {
+	if i.kind == kindMaster && i.of.failover.switchover.IsPaused {
 		return true
 	}
 	return slices.ContainsFunc(i.link.cmd.pending.All(), func(p pending) bool { return p.order != nil && p.order.unpause })
@@ -68,7 +67,7 @@ func (c *Core) switchRoles(m *master) {
 	if h.Step == switchover.Pausing {
 		as := m.infoEntryOf(r)
 		if as == nil {
-			c.abortSwitchover(m, "the replica has disconnected from the master", false)
+			c.abortSwitchover(m, textNotListed, false)
 			return
 		}
 		h.DemotedID = m.info.ReplID

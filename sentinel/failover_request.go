@@ -18,6 +18,7 @@ import (
 type failoverRequest struct {
 	coordinated           bool
 	lossless              bool // COORDINATED for a cluster shard: never take over from a master that is down
+	triesSwitchover       bool // a plain request, whose first promotion is a switchover if possible (G-22)
 	dryRun                bool
 	replacesWorkingMaster bool             // decisionFor sets it for a manual request without FORCE
 	stalledDisk           bool             // this Sentinel made the request, so no client awaits a reply (SY-25)
@@ -165,8 +166,8 @@ func (c *Core) failoverRefusal(m *master, want *failoverRequest) refusal.Reason 
 	return nil
 }
 
-// prefersCoordination reports whether a plain failover is coordinated if the servers allow it. The old master then needs no
-// full sync, and stays a member of the synchronous group, whose acknowledgements count for writes.
+// prefersCoordination reports whether a plain failover of a synchronous group becomes COORDINATED if the servers allow it. The
+// old master then needs no full sync, and stays a member, whose acknowledgements count for writes.
 //
 // Rule: SY-20.
 func (w *failoverRequest) prefersCoordination(m *master) bool {

@@ -221,6 +221,7 @@ func (c *Core) selectServer(m *master) {
 	default:
 		if c.confirmLeadOrAbort(m) {
 			c.logChoice(m, d)
+			c.coordinatePlainFailover(m, chosen.replica)
 			c.selectForPromotion(m, chosen.replica)
 		}
 		return

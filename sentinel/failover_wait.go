@@ -53,7 +53,7 @@ func (m *master) promotionLimit() time.Duration {
 
 // promotionDue is when watchPromotion has work to do without an input.
 func (c *Core) promotionDue(m *master) time.Duration {
-	return c.earliestFuture(m.failover.graceEnd(), m.promotionLimit(), c.leadershipEnd(m))
+	return min(c.earliestFuture(m.failover.graceEnd(), m.promotionLimit(), c.leadershipEnd(m)), c.fallbackPauseDue(m))
 }
 
 // watchPromotion waits for the selected replica, repeats its promotion or abandons it.
@@ -66,6 +66,7 @@ func (c *Core) watchPromotion(m *master) {
 		c.stepSwitchover(m)
 		return
 	}
+	c.renewFallbackPause(m)
 	action, reason := promotion.Decide(c.pendingPromotion(m))
 	switch {
 	case action == promotion.Abandon:

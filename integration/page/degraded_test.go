@@ -153,18 +153,18 @@ func TestOffersOnlyPossibleFailovers(t *testing.T) {
 	tier.Gate(t)
 	t.Parallel()
 	fixture.Admit(t)
-	none, forced := []string{"explain"}, []string{"explain", "failover"}
+	none, both := []string{"explain"}, []string{"explain", "failover"}
 	synchronous := &status.SyncStatus{State: status.SyncActive}
 	cases := []struct {
 		name  string
 		alter func(*status.Detail)
 		want  []string
 	}{
-		{"ready", func(*status.Detail) {}, []string{"explain", "failover --coordinated", "failover"}},
+		{"ready", func(*status.Detail) {}, both},
 		{"no-replica", func(d *status.Detail) { d.Promotable = 0 }, none},
 		{"in-progress", func(d *status.Detail) { d.State = "failing_over" }, none},
-		{"master-down", func(d *status.Detail) { d.State = "down" }, forced},
-		{"minority", func(d *status.Detail) { d.Usable = 1 }, forced},
+		{"master-down", func(d *status.Detail) { d.State = "down" }, both},
+		{"minority", func(d *status.Detail) { d.Usable = 1 }, both},
 		{"minority/shard", func(d *status.Detail) { d.Usable, d.Cluster = 1, "minority" }, none},
 		{"sync-minority", func(d *status.Detail) { d.Usable, d.Sync = 1, synchronous }, none},
 		{"sync-blocked", func(d *status.Detail) { d.State, d.Verdict, d.Sync = "down", status.VerdictNoReplica, synchronous }, none},

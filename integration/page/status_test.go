@@ -67,7 +67,7 @@ func TestNarrowWindow(t *testing.T) {
 		b.says("table.cells", "this Sentinel")
 		b.says("#settings", "quorum")
 		b.fits(390)
-		b.until(`document.querySelector('.cmd').innerText.includes('failover --coordinated') && document.querySelector('.cmd').offsetHeight > 0`)
+		b.until(`document.querySelector('.cmd').innerText.includes('gosentinel failover') && document.querySelector('.cmd').offsetHeight > 0`)
 		b.fits(320)
 	}
 	b.accessible("narrow")

@@ -28,6 +28,21 @@ func (r *Report) Selected(now time.Duration, chosen string, candidates []status.
 	r.mark(now, "selected", self, "selected %s: %s", chosen, reason)
 }
 
+// Coordinated records that a plain manual failover has begun a switchover. A report that an outage has opened keeps its cause.
+func (r *Report) Coordinated() {
+	if r.report.Cause == CauseManual {
+		r.report.Cause = CauseCoordinated
+	}
+}
+
+// Uncoordinated records why a plain manual failover promotes its replica without a switchover.
+func (r *Report) Uncoordinated(now time.Duration, reason string) {
+	if r.report.Cause == CauseCoordinated {
+		r.report.Cause = CauseManual
+	}
+	r.mark(now, "uncoordinated", self, "continuing uncoordinated: %s", reason)
+}
+
 // PromotionSent records the promotion command to a replica that is not a cluster node.
 func (r *Report) PromotionSent(now time.Duration, replica string) {
 	r.mark(now, "ordered", self, "promotion command sent to %s", replica)

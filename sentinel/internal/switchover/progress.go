@@ -51,6 +51,7 @@ type Progress[Conn ~uint64] struct {
 	Target            replication.Position // the master's, as reported after the command of this step (G-36)
 	DemotedID         string               // the master's replication ID when it was sent SLAVEOF (G-36)
 	Blocked           Blocked[Conn]
+	Fallback          Fallback
 
 	pausedAt time.Duration // when CLIENT PAUSE was last sent
 	// roundTrip is the longest estimate for either server during this failover. The estimates can

@@ -2,7 +2,6 @@
 
 import { useState } from 'preact/hooks';
 import { Glyph, html } from './parts.mjs';
-import { isSilent } from './states.mjs';
 import { store } from './store.mjs';
 
 /** A name as one shell word. The shell turns the API's escapes back into bytes. */
@@ -13,7 +12,7 @@ function commandsFor(m) {
   const hasVotes = m.sentinels_usable >= m.needed;
   const isRefused = m.sync ? !hasVotes || m.is === 'blocked' : !hasVotes && m.cluster;
   if (!m.replicas_promotable || m.is === 'failing' || isRefused) return ['explain'];
-  return ['explain', ...hasVotes && !isSilent(m) ? ['failover --coordinated'] : [], 'failover'];
+  return ['explain', 'failover'];
 }
 
 /** How a command reaches this Sentinel (O-53a). */
@@ -62,5 +61,5 @@ export const plain = (object, key) => split(object?.[key] || '', object?.command
 export function Commands({ m }) {
   const commands = commandsFor(m), name = shellWord(m.name), { prefix, program, options } = cli();
   const line = c => `${prefix}${program} ${c}${m.name[0] === '-' ? `${options} -- ${name}` : ` ${name}${options}`}`;
-  return html`<div class="cmd">${commands.map(c => html`<${Command} text=${line(c)} />`)}${commands.length > 2 && html`<span class="mute">--coordinated loses no writes</span>`}</div>`;
+  return html`<div class="cmd">${commands.map(c => html`<${Command} text=${line(c)} />`)}</div>`;
 }
