@@ -21,6 +21,10 @@ const (
 	maxRivalWait    = 2 * time.Second
 )
 
+// switchoverVoteWait is how long a plain failover of a working master waits for unresponsive voters. Without their votes it
+// loses writes, which a voter's slow disk must not cause (G-22).
+const switchoverVoteWait = 1500 * time.Millisecond
+
 // startManualFailover starts a failover that an operator has requested and failoverRefusal has accepted, and replies OK.
 //
 // Rule: B-740, E-61, K-2.5, G-14.
@@ -192,6 +196,9 @@ func (c *Core) manualVoteDeadline(m *master) time.Duration {
 		wait += lease.MaxDuration // unreachable peers may have granted leases, which must expire first
 	}
 	f := &m.failover
+	if f.manualOptions.triesSwitchover && !m.sdown && !m.usesLeases() {
+		wait = switchoverVoteWait
+	}
 	isNeverForced := f.kind.Coordinates() || m.shard != nil
 	if isNeverForced {
 		wait = max(wait, maxRivalWait) // it cannot be forced, so a slow voter would abort it
