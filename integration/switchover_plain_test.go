@@ -33,7 +33,12 @@ func (p *plainFailover) awaitMove(t *testing.T) (master *testbed.Redis, history 
 	master = must(p.At(must(s.Master("mm"))))
 	require.NotEqual(t, p.old.Addr(), master.Addr())
 	require.NotContains(t, s.Tail(1<<20), "-failover-abort")
-	fixture.Until(t, switchoverPatience, func() error { return p.old.Follows(master.Addr()) })
+	fixture.Until(t, switchoverPatience, func() error { // without masterauth, its link stays down
+		if role, _, _, err := p.old.Role(); err != nil || role == "master" {
+			return fmt.Errorf("the old master is not demoted: role %q, error %v", role, err)
+		}
+		return nil
+	})
 	return master, fmt.Sprint(must(s.Do("SENTINEL", "HISTORY", "mm", "JSON")))
 }
 
