@@ -56,6 +56,8 @@ type Options struct {
 	Servers AddressList // the declared servers, including the master (M-4)
 	Peers   AddressList // the declared Sentinels, including this one (M-5)
 
+	AdoptSource AddressList // servers that may be adopted if the configured master replicates from one (D-12)
+
 	WaitForMaster bool // without a time limit, rather than promote a replica that may have been away for long (D-8)
 
 	ExpectedSentinels int           // including this one (E-71); 0 = off
@@ -64,7 +66,6 @@ type Options struct {
 	FailbackAfter     time.Duration // 0 = off (G-99)
 	FailbackHold      string        // the planned switchover to this master, which the Sentinel maintains; "" = none
 	LostWrites        string        // the latest possible loss of writes, which the Sentinel maintains; "" = none
-	AdoptedFrom       string        // the configured server whose source has been adopted, likewise
 	FormerMasters     string        // the addresses at which a former master or an unrelated server runs, likewise
 
 	UnreachableAfter time.Duration // a master whose host answers nothing for so long is down (G-54); 0 = off
@@ -72,6 +73,9 @@ type Options struct {
 
 // SyncReplicasOption is the name of the option that turns on synchronous mode.
 const SyncReplicasOption = "gosentinel-sync-replicas"
+
+// AdoptSourceOption is the name of the option that lets the Sentinels follow the configured master's source.
+const AdoptSourceOption = "gosentinel-adopt-source"
 
 // defaults are those of C-52 and behaviour.md section 2.
 var defaults = Options{DownAfter: DefaultDownAfter, FailoverTimeout: DefaultFailoverTimeout, ParallelSyncs: DefaultParallelSyncs, AdoptHandover: true, GuardForeign: true,
@@ -201,8 +205,11 @@ var options = []Option{
 		field: learnedWord{oneWord[string]{func(o *Options) *string { return &o.LostWrites }, same, same}}},
 	{Name: "gosentinel-former-masters", Values: 1, Of: OfMasters, form: setLine,
 		field: learnedWord{oneWord[string]{func(o *Options) *string { return &o.FormerMasters }, same, same}}},
+	{Name: AdoptSourceOption, Values: 1, Of: OfMasters, form: setLine,
+		field: addressListField{func(o *Options) *AddressList { return &o.AdoptSource }, 6379}},
+	// Files of 0.9.0 can have this line. Its value is discarded, so the next rewrite removes it.
 	{Name: "gosentinel-adopted-from", Values: 1, Of: OfMasters, form: setLine,
-		field: learnedWord{oneWord[string]{func(o *Options) *string { return &o.AdoptedFrom }, same, same}}},
+		field: learnedWord{oneWord[string]{func(*Options) *string { return new(string) }, same, same}}},
 	{Name: "gosentinel-cluster-failover", Values: 1, Of: OfClusters,
 		field: choice{func(o *Options) *string { return &o.ClusterFailover }, []string{"watch", "rescue", "crash", "fast"}}},
 	{Name: "gosentinel-cluster-takeover", Values: 1, Of: OfClusters,

@@ -106,7 +106,10 @@ type Master struct {
 	Replicas       []Endpoint
 	Sentinels      []Peer
 	Nodes          []string // of a shard: the ids of its nodes, sorted
-	Options                 // last, as recordings hold the fields by their place
+	// Members are the servers that the Sentinel has seen as one group. They are kept in a file of their own, which
+	// outlasts a rewritten config file (D-19).
+	Members []Endpoint
+	Options // last, as recordings hold the fields by their place
 }
 
 // MainMaster is a master or a cluster of the main file with the names of the options

@@ -131,9 +131,11 @@ func (l *loader) mergeMaster(s *savedState, saved *Master) {
 		m.SyncRecord = "" // its members belong to the old group
 		return
 	}
+	if saved.DataHistory == "" && len(m.Replicas) > 0 {
+		m.Members = m.members() // the saved replicas replace the configured ones, which are still evidence (D-12)
+	}
 	m.Addr, m.ConfigEpoch, m.Replicas = saved.Addr, saved.ConfigEpoch, saved.Replicas
 	m.DataHistory, m.FailbackHold, m.LostWrites, m.FormerMasters = saved.DataHistory, saved.FailbackHold, saved.LostWrites, saved.FormerMasters
-	m.AdoptedFrom = saved.AdoptedFrom
 }
 
 // excludes reports whether m lists its servers and Sentinels, and the saved ones are all in other domains or chart releases.

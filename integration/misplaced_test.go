@@ -15,7 +15,7 @@ import (
 
 // The configured master is a healthy replica, because the Sentinels were given the wrong address or an
 // operator has switched manually. After the wait of B-311 they elect a leader and adopt the master
-// that it follows, without a promotion, even with a Redis Sentinel among them. Redis Sentinels alone
+// that it follows and adopt-source names, without a promotion, even with a Redis Sentinel among them. Redis Sentinels alone
 // keep sending clients to the replica.
 //
 // Rule: E-81, B-311.
@@ -40,6 +40,7 @@ func misplaced(t *testing.T, kinds []testbed.Kind) {
 	lines := []string{
 		fmt.Sprintf("sentinel monitor mm %s %d 2", seed.Host, seed.Port),
 		"sentinel down-after-milliseconds mm 1000", "sentinel failover-timeout mm 2000",
+		"#gosentinel adopt-source mm " + master.Addr(),
 	}
 	var sentinels []*testbed.Sentinel
 	var events testbed.Events

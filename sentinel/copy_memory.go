@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"gosentinel/conf"
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/internal/rules/health"
 	"gosentinel/internal/rules/membership"
@@ -37,6 +38,8 @@ type copyMemory struct {
 	keys     bestcopy.KeyTracker
 	saveAt   time.Duration // when the changed history is written; 0 = it is unchanged
 	saveSeq  Seq           // any write with a higher number includes the change
+
+	remembered []conf.Endpoint // the group's servers in an earlier run; they count only without a history (D-19)
 
 	restart    diagnose.Restart // what the master has lacked since its last restart
 	lossAt     time.Duration    // when a loss was found; 0 = none is being acted on
@@ -293,9 +296,10 @@ func (c *Core) saveHistory(m *master) {
 	}
 }
 
-// loadHistory restores the saved history. It is only evidence, so an unusable one does not prevent startup. A history
-// of another address is ignored: it was left by a rollback or by an edit of the monitor line.
-func (c *Core) loadHistory(m *master) {
+// loadHistory restores the saved history and members. They are only evidence, so an unusable history does not prevent startup.
+// One of another address is ignored: it was left by a rollback or by an edit of the monitor line.
+func (c *Core) loadHistory(m *master, members []conf.Endpoint) {
+	m.copies.remembered = members
 	history, address, err := bestcopy.ParseHistory(m.options.DataHistory)
 	m.options.DataHistory = ""
 	if err != nil {
@@ -310,7 +314,7 @@ func (c *Core) loadHistory(m *master) {
 // count describe the group, so they stay. The rest, including a pending restart, described the former master.
 func (c *Core) switchCopies(m *master, promoted *replication.Info) {
 	old := m.copies
-	m.copies = copyMemory{history: old.history, keys: old.keys, saveAt: old.saveAt, saveSeq: old.saveSeq}
+	m.copies = copyMemory{history: old.history, keys: old.keys, saveAt: old.saveAt, saveSeq: old.saveSeq, remembered: old.remembered}
 	m.copies.history.Switch()
 	// An announcement does not vouch for a server that has restarted since it was made.
 	m.process.Unchecked = m.process.Unchecked && !promoted.LooksPromoted() && !m.process.WasReplica

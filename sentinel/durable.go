@@ -80,7 +80,7 @@ func (c *Core) savedMaster(m *master) *conf.Master {
 		f.Nodes = slices.Clone(m.shard.savedNodes) // node IDs; a shard has no saved data history
 	} else {
 		f.DataHistory = m.copies.history.Format(c.replicaName(m.announcedAddr()))
-		f.LostWrites, f.FormerMasters, f.AdoptedFrom = c.savedLostWrites(m), m.savedFormerMasters(), c.savedAdoptedFrom(m)
+		f.LostWrites, f.FormerMasters, f.Members = c.savedLostWrites(m), m.savedFormerMasters(), c.savedMembers(m)
 	}
 	for _, addr := range m.replicaAddresses() {
 		if addr.Same(m.announcedAddr()) {

@@ -78,7 +78,7 @@ func (c *Core) stepElection(m *master) {
 		// In ODOWN, an ordinary failover also ends a dispute, because its epoch is above the disputed one.
 		case m.odown:
 		// The master has moved, or is stuck in a switchover, without an election.
-		case c.adoptSuccessorSince(m) != never, c.switchoverStuckSince(m) != never, m.cutOverSince() != never:
+		case c.adoptSuccessorSince(m) != never, c.switchoverStuckSince(m) != never:
 			if !m.belongsToCluster() { // a cluster's switch is adopted by an Automatic attempt (see onlyFollows)
 				kind = attempt.Adoption
 			}

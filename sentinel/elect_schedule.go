@@ -80,7 +80,7 @@ func (c *Core) electionNeed(m *master) electionNeed {
 	if m.odown && !c.onlyFollows(m) { // ODOWN is no reason if the Sentinels may only follow a cluster's own switch
 		need.since, need.policyUntil = m.odownSince, c.heldUntil(m)
 	} else {
-		need.since = max(m.disputedSince, c.adoptSuccessorSince(m), c.switchoverStuckSince(m), m.cutOverSince())
+		need.since = max(m.disputedSince, c.adoptSuccessorSince(m), c.switchoverStuckSince(m))
 	}
 	if m.disputedSince != never {
 		need.policyUntil = max(need.policyUntil, m.maintenanceUntil)
@@ -105,7 +105,7 @@ func (c *Core) electionNeed(m *master) electionNeed {
 func (c *Core) prospect(m *master, purpose quorum.Purpose) (quorum.Prospect, time.Duration) {
 	needsNoReplica := purpose == quorum.KeepMaster && !m.synchronous()
 	switch {
-	case needsNoReplica || m.cutOverTarget() != nil || c.electionMaySucceed(m):
+	case needsNoReplica || c.electionMaySucceed(m):
 		return quorum.CanSucceed, never
 	case m.synchronous():
 		return quorum.AwaitsMembers, never

@@ -124,9 +124,9 @@ func (c *Core) stepFailover(m *master) {
 	}
 }
 
-// stepSelection runs the selection that fits the mode and the kind of attempt. An empty case waits. A cut-over (the operator's
-// promotion at the end of a migration) and a successor (the result of a switchover that this Sentinel did not lead) are
-// masters already, so they are adopted. The catch-up lets a manual failover's candidate receive the proxies' last writes.
+// stepSelection runs the selection that fits the mode and the kind of attempt. An empty case waits. A successor (the result of
+// a switchover that this Sentinel did not lead) is a master already, so it is adopted.
+// The catch-up lets a manual failover's candidate receive the proxies' last writes.
 func (c *Core) stepSelection(m *master) {
 	f := &m.failover
 	for _, r := range m.replicas {
@@ -141,8 +141,6 @@ func (c *Core) stepSelection(m *master) {
 		}
 	case !f.kind.Promotes():
 		c.resolveDispute(m)
-	case m.cutOverTarget() != nil && !f.promotionWasSent && !f.kind.IsManual():
-		c.followCutOver(m, m.cutOverTarget())
 	case c.onlyFollows(m) || f.kind.Adopts(): // onlyFollows: the Sentinels may only follow a cluster's own switch
 		c.selectSuccessor(m)
 	case c.awaitCatchUp(m):

@@ -2,17 +2,21 @@ package sentinel
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
+	"gosentinel/conf"
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/replication"
 	"gosentinel/sentinel/event"
+	"gosentinel/sentinel/internal/failovertext"
 	"gosentinel/sentinel/internal/hello"
 )
 
 // A seed is a master that is known only from the configuration file. This file collects the facts of a bestcopy.Seed.
 // They show whether that file predates a failover. If so, the seed is now a replica of the real master, and the
-// election that adopts that master need not wait for the usual timeout.
+// election that adopts that master need not wait for the usual timeout. The servers alone cannot show that, because a
+// migration or a staging copy looks the same, so the seed's source must also be listed as a member.
 //
 // Rule: D-12, E-81.
 
@@ -32,13 +36,68 @@ func (m *master) isLinkedSeed() bool {
 	return m.isSeed() && m.role == replication.Replica && m.info.LinkUp
 }
 
-// seedAdvice returns the operator's next step for a seed that may be migrating, or "". Such a seed has replicas of its own
-// and replicates from outside the group. The Sentinels may then wait, because only an operator can end a migration.
+// seedAdvice returns the operator's next step if the Sentinels neither follow the source of m nor promote a replica, or "".
 func (c *Core) seedAdvice(m *master) string {
-	if !m.isLinkedSeed() || len(m.info.Replicas) == 0 || c.sourceOf(&m.instance) != bestcopy.Outside {
+	if m.role != replication.Replica {
 		return ""
 	}
-	return bestcopy.StepForMigration
+	d := c.automaticDecision(m)
+	if d.Reason.Cause != bestcopy.UnlistedSource {
+		return ""
+	}
+	return failovertext.StepForUnlistedSource(m.name, d.Reason.Server)
+}
+
+// sourceListing returns what names the server that m replicates from as a member, apart from the known replicas. The
+// remembered members count only if they include m, because the configuration may name another group by now.
+func (c *Core) sourceListing(m *master) bestcopy.Listing {
+	if m.copies.history.Known() || m.role != replication.Replica {
+		return bestcopy.Unlisted
+	}
+	source, _ := c.cachedAddress(m.info.MasterHost, m.info.MasterPort)
+	isSource := func(e conf.Endpoint) bool {
+		addr, known := c.cachedAddress(e.Host, e.Port)
+		return m.reportsToFollow(replication.Addr{Host: e.Host, Port: e.Port}) || known && addr.Same(source)
+	}
+	isMaster := func(e conf.Endpoint) bool {
+		addr, known := c.cachedAddress(e.Host, e.Port)
+		return known && addr.Same(m.addr)
+	}
+	switch {
+	case slices.ContainsFunc(m.options.AdoptSource.Endpoints(), isSource):
+		return bestcopy.Permitted
+	case slices.ContainsFunc(m.copies.remembered, isMaster) && slices.ContainsFunc(m.copies.remembered, isSource):
+		return bestcopy.Remembered
+	}
+	return bestcopy.Unlisted
+}
+
+// resolveListings starts the lookups that sourceListing needs, because a file and INFO can spell an address differently.
+func (c *Core) resolveListings(m *master) {
+	if m.copies.history.Known() || m.role != replication.Replica || !m.info.LinkUp {
+		return
+	}
+	c.addressOrLookup(m.info.MasterHost, m.info.MasterPort)
+	for _, e := range slices.Concat(m.options.AdoptSource.Endpoints(), m.copies.remembered) {
+		c.addressOrLookup(e.Host, e.Port)
+	}
+}
+
+// savedMembers returns the servers to remember beyond a rewritten configuration file. Until this Sentinel has seen the
+// group's master, it knows no better than its earlier list.
+//
+// Rule: D-19.
+func (c *Core) savedMembers(m *master) []conf.Endpoint {
+	if !m.copies.history.Known() {
+		return m.copies.remembered
+	}
+	members := []conf.Endpoint{c.endpoint(m.addr)}
+	for _, r := range m.replicas {
+		if !r.identity.IsReused {
+			members = append(members, c.endpoint(r.addr))
+		}
+	}
+	return members
 }
 
 // seedFacts returns what bestcopy needs to know about a seed, or nil if m is not one. Only recent claims of other
@@ -75,8 +134,9 @@ func (c *Core) recordSeedClaim(h *hello.Message, from *instance) {
 // detectReplacedSeed checks whether a failover has replaced the seed m, by querying the server that m replicates from. It
 // runs after each INFO of m, which is every second while m is a replica.
 func (c *Core) detectReplacedSeed(m *master) {
+	c.resolveListings(m)
 	seed := c.seedFacts(m)
-	mayFollow := seed != nil && m.options.AdoptHandover && !c.inMaintenance(m)
+	mayFollow := seed != nil && m.options.AdoptHandover && !c.inMaintenance(m) && c.sourceListing(m) != bestcopy.Unlisted
 	if !mayFollow || !seed.MayBeFormerMaster() || c.sourceOf(&m.instance) != bestcopy.Outside {
 		m.seed.isReplaced = false
 		return

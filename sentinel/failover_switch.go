@@ -19,9 +19,7 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 	invariant.That(c.byName[m.name] == m, "K-2.9", "switching %s, which is no longer monitored", m.name)
 	isMissed := by != "" && m.missedSwitch()
 	c.markMasterChanged(m)
-	endsMigration := m.endsMigration(addr, by == "") // an operator has promoted the target of a migration
-	m.left = c.seedLeftFor(m, addr)                  // remembers the old master if it may be such a target
-	c.noteReplacement(m, addr)                       // reports writes that the new master may lack
+	c.noteReplacement(m, addr) // reports writes that the new master may lack
 	old, oldLink, oldID := m.addr, m.link, m.runID
 	m.noteFormer(old)
 	c.noteSwitch(m) // counts toward failover-limit
@@ -73,9 +71,6 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 	} else {
 		// The address is unchanged, and resetForNewMaster has given m another link, so the old one is unused.
 		c.discardLink(oldLink)
-	}
-	if endsMigration {
-		c.forgetSource(m) // the other servers belong to the deployment that was migrated from
 	}
 	invariant.That(m.findReplica(addr) == nil, "B-731", "%s is its own replica", m.name)
 	c.publishSwitch(m, by)

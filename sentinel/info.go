@@ -100,9 +100,6 @@ func (c *Core) infoPeriod(i *instance) time.Duration {
 	if i.replica != nil && i.replica.linkWatch.Active() {
 		period = min(period, relinkPoll) // its replication link is being checked for a stall
 	}
-	if i.replica != nil && i.replica.isWitnessedSeed() {
-		period = min(period, fastInfoPeriod) // clients write to the old source until INFO shows the cut-over
-	}
 	if i.awaitsRewriteToJoin() {
 		return min(period, joinPoll) // it can join the synchronous group as soon as its AOF rewrite ends
 	}
@@ -213,7 +210,6 @@ func (c *Core) infoReply(i *instance, v resp.Value, sentAt time.Duration) {
 		c.reviewCopies(i.of)
 	}
 	if r := i.replica; r != nil {
-		c.detectCutOver(i.of, r) // an operator may have promoted r to finish a migration
 		c.repointIfStray(i.of, r)
 		c.considerFollowingByIP(i.of, r)     // so that replication survives a DNS outage
 		c.considerPromotion(i.of, r, sentAt) // the reply may confirm the promotion of r

@@ -77,11 +77,6 @@ func (c *Core) repointIfStray(m *master, r *replica) {
 	if !c.ensureSafeToRepoint(m, r) {
 		return
 	}
-	// r is the server in sentinel.conf, which was a replica of m until an operator promoted it to finish a migration.
-	// The Sentinels adopt it as the master, so they must not demote it.
-	if r == m.cutOverTarget() {
-		return
-	}
 	if r.role == replication.Master {
 		c.demoteStrayMaster(m, r)
 	} else {

@@ -33,7 +33,6 @@ type master struct {
 	monitoredSince time.Duration // when this process began to monitor it
 	// addrIsSeed says that only the configuration file names addr as the master (M-56).
 	addrIsSeed bool
-	left       leftSeed
 	seed       seedEvidence
 
 	configEpoch quorum.Epoch

@@ -82,8 +82,8 @@ func (c *Core) loadMaster(f *conf.Master, sh *shard) error {
 	c.loadEpochs(m, f)
 	m.loadSeed(f) // whether the address is only configured, and not yet confirmed by the group
 	c.resumeMaintenance(m)
-	c.loadHistory(m)    // the evidence about the group's data
-	c.loadLostWrites(m) // the record of the writes that a failover has lost
+	c.loadHistory(m, f.Members) // the evidence about the group's data
+	c.loadLostWrites(m)         // the record of the writes that a failover has lost
 	for _, r := range f.Replicas {
 		addr, ok := c.addressOrLookup(r.Host, r.Port)
 		if !ok {
@@ -94,7 +94,6 @@ func (c *Core) loadMaster(f *conf.Master, sh *shard) error {
 		}
 	}
 	c.loadFormerMasters(m) // monitored, but marked as unrelated so that they are not reconfigured
-	c.loadAdoptedFrom(m)   // the configured server whose source was adopted as the master, in a migration
 	for _, p := range f.Sentinels {
 		addr, ok := c.addressOrLookup(p.Addr.Host, p.Addr.Port)
 		if !ok {

@@ -135,6 +135,7 @@ func (s *startup) connect(p *service, table *command.Table, users *acl.Users, ma
 	if len(s.conf.State.HTTP) > 0 {
 		counters = metrics.NewProcess()
 	}
+	p.members = s.openMembers()
 	p.node, err = newNode(nodeOptions{
 		MakeCore:    func(now sentinel.Stamp) (machine, error) { return s.makeCore(p, now, &core) },
 		Clock:       newClock(),
@@ -147,7 +148,7 @@ func (s *startup) connect(p *service, table *command.Table, users *acl.Users, ma
 		Values:        s.conf.Values,
 		Users:         func() []string { return server.UserLines() },
 		LoginRequired: func() bool { return server.LoginRequired() },
-		Hears:         p.proxies.UpdateState,
+		Hears:         func(state *conf.State) { p.proxies.UpdateState(state); p.members.update(state) },
 		Umask:         s.umask,
 		Trusted:       s.trusted,
 		KeepOwner:     s.needsConfigOwner(),

@@ -34,8 +34,9 @@ type service struct {
 	recorder *trace.Recorder // nil: nothing is recorded
 	history  *history.Store
 	reports  *historyFeed
-	doors    *httpDoors // nil: there is no HTTP
-	events   *eventFeed // nil without HTTP
+	members  *membersFile // nil with a state file
+	doors    *httpDoors   // nil: there is no HTTP
+	events   *eventFeed   // nil without HTTP
 	started  atomic.Bool
 
 	// secretsMu guards secrets, and is held during a reload, so that no older password overtakes a newer one.
@@ -91,6 +92,7 @@ func (p *service) run() int {
 func (p *service) begin() {
 	state, _ := p.node.core.Durable()
 	p.openHistory(state.MyID)
+	p.members.update(&state)
 	p.node.alive = p.manager.Watchdog()
 	p.started.Store(true)
 }
@@ -148,6 +150,7 @@ func (p *service) end() {
 	}
 	p.endRecording()
 	p.reports.close()
+	p.members.close()
 	p.kept.Wait()
 	p.log.Warn("Sentinel is now ready to exit, bye bye...")
 }

@@ -243,7 +243,7 @@ var defects = []defect{
 		{"sentinel/internal/pacing/departures.go", "k < *d", "k < 1"},
 	}},
 	{name: "a replica is promoted though the master only has another name", transcript: "master-is-replica.txt", shows: `\+selected-slave`, edits: []edit{
-		{"internal/rules/bestcopy/decide.go", "if upstream != None {", "if false {"},
+		{"internal/rules/bestcopy/decide.go", "case upstream != None:", "case false:"},
 	}},
 	{name: "any server that the master follows takes its place", transcript: "master-is-replica.txt", shows: `s\d \+1[45]\S+ \+elected-leader.*\ns\d \S+ \+switch-master`, edits: []edit{
 		{"internal/rules/bestcopy/adopt.go", "case in.Role != replication.Master, in.RunID == master.Info.RunID:", "case false:"},
@@ -252,7 +252,10 @@ var defects = []defect{
 		{"sentinel/failover_seed.go", "m.seed.isReplaced = true", "m.seed.isReplaced = false"},
 	}},
 	{name: "the source of a migration is adopted", transcript: "seed-migration.txt", shows: `\+switch-master m1 \S+ 6379 10\.0\.7\.7`, edits: []edit{
-		{"internal/rules/bestcopy/seed.go", "case t.Seed == nil, source == nil:", "case true:"},
+		{"internal/rules/bestcopy/adopt.go", "return !t.mayBeMigrating() &&", "return true &&"},
+	}},
+	{name: "a source is adopted without evidence", transcript: "seed-unlisted.txt", shows: `\+switch-master m1 \S+ 6379 10\.0\.7\.7`, edits: []edit{
+		{"internal/rules/bestcopy/adopt.go", "return t.Listing == Permitted", "return true"},
 	}},
 	{name: "time asleep is not counted", rule: "I-16", first: 801333, edits: []edit{
 		{"sentinel/core.go", "\t\tc.handleSuspension(in.For)\n", ""},

@@ -182,7 +182,9 @@ func (o *change) checkManaged(before []*memberSettings) error {
 			continue
 		}
 		objection := m.managedObjection(o.Program)
-		wouldChange := slices.ContainsFunc(o.Assignments, func(a Assignment) bool { return !o.satisfies(m, a) })
+		wouldChange := slices.ContainsFunc(o.Assignments, func(a Assignment) bool {
+			return a.name != conf.AdoptSourceOption && !o.satisfies(m, a) // that option is needed only once
+		})
 		if objection == "" || !wouldChange {
 			continue
 		}

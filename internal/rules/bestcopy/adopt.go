@@ -96,6 +96,8 @@ func (t *table) upstream() (int, Objection) {
 		return None, Objection{}
 	case !t.available(Master), !isLinked(master.Info), k == None:
 		return None, Objection{}
+	case !t.History.Known() && !t.isListed(k):
+		return None, Objection{cause: sourceUnlisted} // its INFO could change nothing, so it is not sent the password
 	case k == Outside && in == nil:
 		return Outside, Objection{}
 	case k == Outside:
@@ -109,7 +111,7 @@ func (t *table) upstream() (int, Objection) {
 		return None, Objection{cause: sourceUnresponsive}
 	case in.Role != replication.Master, in.RunID == master.Info.RunID:
 		return None, Objection{sourceNotMaster, in.Role}
-	case !t.isMember(k, in):
+	case !t.isListed(k) && !t.History.Recent(in.ReplID2): // a server that was promoted from the group's data is a member too
 		return None, Objection{cause: sourceNotMember}
 	case k != Outside && t.onlyStartedAsMaster(k):
 		return None, Objection{}
@@ -117,14 +119,25 @@ func (t *table) upstream() (int, Objection) {
 	return k, Objection{}
 }
 
-func (t *table) isMember(k int, in *replication.Info) bool {
+// isListed reports whether this Sentinel's files, or an operator, name the master's source k as a member.
+func (t *table) isListed(k int) bool {
 	switch {
-	case k == Outside && t.Seed != nil && t.Seed.isForeign():
-		return false
-	case !t.History.Known():
-		return true // this Sentinel has never seen a master, so its file may simply name a replica
-	case t.History.Recent(in.ReplID2):
-		return true // it was promoted from the group's data
+	case k != Outside:
+		return !t.Servers[k].Disowned
+	case t.History.Known():
+		return false // the known replicas are newer than any listing
+	case t.Listing == Remembered:
+		// The addresses may have a new use by now.
+		return !t.mayBeMigrating() && (t.Seed == nil || !t.Seed.isForeign())
 	}
-	return k != Outside && !t.Servers[k].Disowned
+	return t.Listing == Permitted
+}
+
+// mayBeMigrating reports whether the master looks like the target of a migration: it has replicas of its own, and has taken
+// a full sync, which clears the second replication ID. A failover would have moved the replicas to the new master.
+func (t *table) mayBeMigrating() bool {
+	master := t.Servers[Master].Info
+	// A replica that is restarting or reconnecting is not in the master's INFO.
+	followsMaster := func(s Server) bool { return s.Follows == Master }
+	return !hasSecondID(master) && (len(master.Replicas) > 0 || slices.ContainsFunc(t.Servers[Master+1:], followsMaster))
 }

@@ -28,7 +28,7 @@ func Decide(g *Group, request Request) Decision {
 	d.Loss, d.Doubt, d.Unfit = t.restart.loss, t.restart.doubt, unfit
 	d.Comparing, d.Accept = t.restart.comparing, t.restart.accept
 	d.Reports, d.Limits, d.InCycle = t.reports, t.limits, t.inCycle()
-	d.Protect, d.Urgent = t.endangered(d.Action), t.urgent()
+	d.Protect, d.Urgent = t.endangered(d.Action, d.Reason.Cause), t.urgent()
 	return d
 }
 
@@ -41,12 +41,18 @@ func (t *table) adopt(successor int, basis Basis) Decision {
 
 // replace decides for a master that is down or unfit, or that an operator wants replaced.
 func (t *table) replace(unfit bool) Decision {
+	master := &t.Servers[Master]
 	upstream, objection := t.upstream()
-	if upstream == Outside && t.mayBeMigrating() {
-		return Decision{Action: Wait, Server: None, NotAdopted: Objection{cause: sourceMayBeMigrating}}
-	}
-	if upstream != None {
+	switch {
+	case upstream != None:
 		return Decision{Action: Adopt, Server: upstream, Basis: Upstream}
+	// Without a history, an outdated file looks like a migration or a staging copy. Promoting a replica would split
+	// the data in the first case, and end the copying in the others.
+	case objection.cause == sourceUnlisted:
+		source := replication.Join(master.Info.MasterHost, master.Info.MasterPort)
+		return Decision{Action: Wait, Server: None, Reason: Reason{Cause: UnlistedSource, Server: source}}
+	case objection.Exists() && !t.History.Known() && master.Follows == Outside:
+		return Decision{Action: Wait, Server: None, NotAdopted: objection}
 	}
 	d := t.choose(unfit)
 	d.NotAdopted = objection

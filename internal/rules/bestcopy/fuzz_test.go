@@ -107,6 +107,7 @@ func checkRandomGroup(t *testing.T, seed uint64) (actions []Action) {
 	g.OnLoss = pick(r, FailOverIfCertain, ReportOnly, FailOverIfPossible)
 	g.Wait = pick(r, 0, testWait, Forever)
 	g.Upstream = pick(r, nil, &replication.Info{}, otherMaster())
+	g.Listing = pick(r, Unlisted, Remembered, Permitted)
 	for range 12 {
 		g.randomEvent(r)
 		g.request = pick(r, Request{}, Request{}, Request{Promoting: true}, Request{Manual: true}, Request{Manual: true, Force: true})

@@ -135,6 +135,16 @@ type Memory struct {
 	LossAgreed bool
 }
 
+// Listing is the evidence that a server which is not monitored belongs to the group.
+type Listing uint8
+
+// The listings.
+const (
+	Unlisted   Listing = iota
+	Remembered         // this Sentinel has monitored it and the configured master as one group
+	Permitted          // an operator has named it in adopt-source
+)
+
 // Group is all that Decide knows.
 type Group struct {
 	Now     time.Duration
@@ -145,6 +155,8 @@ type Group struct {
 	// Upstream is the INFO of the Outside server that the master follows: nil until it has been
 	// queried, and zero if it did not reply.
 	Upstream *replication.Info
+	// Listing says what names that server as a member. It counts only without a history.
+	Listing Listing
 	// Seed is nil unless only the configuration file vouches for the master.
 	Seed *Seed
 	Policy

@@ -11,10 +11,12 @@ import (
 // and restarted masters from which a returning server would synchronize.
 //
 // Rule: D-14.
-func (t *table) endangered(action Action) []int {
+func (t *table) endangered(action Action, cause WaitCause) []int {
 	switch {
 	case action == Keep, action == Adopt, t.Mode != Asynchronous, t.Manual:
 		return nil
+	case cause == UnlistedSource:
+		return nil // the replicas are meant to copy what the master receives
 	case t.serves(Master) && !t.isUnfit():
 		return nil
 	case action == Wait && t.masterOnlyReplies() && t.Servers[Master].RepliesToInfo && !t.Servers[Master].Restarted:

@@ -24,6 +24,7 @@ const (
 	WritingFile                // the best server is still writing its append-only file
 	MasterRunning              // the master is running, and no replica is known to have its data
 	MasterMayRestart           // every replica fell behind, and the master may restart with its data
+	UnlistedSource             // the master replicates from a server that is not known to be a member
 )
 
 // Reason says why a decision is Wait. Reasons are equal if their wording is.
@@ -51,6 +52,8 @@ func (r Reason) String() string {
 		return "master " + r.Server + " is running, and no replica is known to have its data"
 	case MasterMayRestart:
 		return "every replica fell behind before master " + r.Server + " failed, and it may restart with its data"
+	case UnlistedSource:
+		return "the configured master is a replica of " + r.Server + ", which is not known to belong to this group"
 	}
 	return ""
 }
@@ -205,7 +208,7 @@ const (
 	sourceUnresponsive objectionCause = iota + 1
 	sourceNotMaster
 	sourceNotMember
-	sourceMayBeMigrating
+	sourceUnlisted // a Decision reports it as the WaitCause UnlistedSource
 )
 
 // Objection says why the server that the master follows is not adopted.
@@ -226,8 +229,6 @@ func (o Objection) String() string {
 		return "is not a master either and reports role:" + o.role.String()
 	case sourceNotMember:
 		return "is not a member of this group and is not adopted. To monitor it instead, use SENTINEL REMOVE and SENTINEL MONITOR"
-	case sourceMayBeMigrating:
-		return textMayBeMigrating
 	}
 	return ""
 }

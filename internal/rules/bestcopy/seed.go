@@ -1,7 +1,6 @@
 package bestcopy
 
 import (
-	"slices"
 	"time"
 
 	"gosentinel/replication"
@@ -52,36 +51,6 @@ func (s *Seed) IsReplacedBy(source *replication.Info, isListed bool) bool {
 
 // isForeign reports whether the Sentinels of another group have claimed the server.
 func (s *Seed) isForeign() bool { return s.Claimants >= ForeignClaimants }
-
-// mayBeMigrating reports whether the seed may be the target of a migration from Group.Upstream. A former
-// master looks the same after a full sync if one of its replicas has missed the failover. Adopting the
-// source is wrong in the first case, and promoting a replica splits the data in both.
-func (t *table) mayBeMigrating() bool {
-	source := t.Group.Upstream
-	switch {
-	case t.Seed == nil, source == nil:
-		return false
-	case hasSecondID(source) && source.ReplID2 == t.Seed.Info.ReplID2:
-		return false // the seed had the source's data before that was promoted
-	}
-	// A replica that is restarting or reconnecting is not listed.
-	followsSeed := func(s Server) bool { return s.Follows == Master }
-	return len(t.Seed.Info.Replicas) > 0 || slices.ContainsFunc(t.Servers[Master+1:], followsSeed)
-}
-
-// StepForMigration ends the wait of mayBeMigrating, in either case without a loss.
-const StepForMigration = "If this is a migration, end it with REPLICAOF NO ONE on the configured master when the data has arrived. " +
-	"If the source is this group's master, point the configured master's replicas to it with REPLICAOF"
-
-const textMayBeMigrating = "may be the source of a migration, so it is not adopted and no replica is promoted. " + StepForMigration
-
-// MayBeSingleTarget reports whether a seed that replicates from an outside master may be the target of a
-// migration. A full sync clears the second replication ID, which a planned failover leaves.
-//
-// Rule: D-18.
-func MayBeSingleTarget(seed *replication.Info) bool {
-	return seed.Role == replication.Replica && !hasSecondID(seed)
-}
 
 func hasSecondID(in *replication.Info) bool {
 	return in.ReplID2 != "" && in.ReplID2 != replication.NoReplID

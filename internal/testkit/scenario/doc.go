@@ -29,6 +29,7 @@
 //	sentinel NAME [addr=IP:PORT] [id=HEX40] [auth=PASS] [epoch=N] [announce-ip=IP] [hostnames] [watches=MASTER,...]
 //	master NAME ADDR [quorum= down-after= failover-timeout= parallel-syncs=] [reboot=3s] [notify=PATH]
 //	        [reconfig=PATH] [auth=PASS] [rename=OLD:NEW,...] [host=NAME] [priority=] [offset=] [sync=] [cluster]
+//	        [members=ADDR,...] [adopt-source=ADDR]
 //	replica MASTER ADDR [priority=100] [offset=N] [sync=2s] [hidden] [auth=PASS] [renamed=OLD:NEW,...] [cluster]
 //	        [min-replicas=N] [zone=NAME] [version=6]      also valid for master
 //	stray ADDR                     an instance that no Sentinel knows

@@ -71,6 +71,8 @@ func (r *runner) master(c *command) {
 	m.RebootDownAfter = c.duration("reboot", 0)
 	m.NotificationScript = c.text("notify", "")
 	m.ClientReconfigScript = c.text("reconfig", "")
+	m.Members = conf.AddressList(c.text("members", "")).Endpoints()
+	m.AdoptSource = conf.AddressList(c.text("adopt-source", ""))
 	opt := r.serverOptions(c, at)
 	opt.Group = m.Name
 	if node {

@@ -58,8 +58,8 @@ func (k *checker) elected(n *Node, name string, at Addr) {
 	if i := k.w.Instance(at); i != nil && i.node != nil || k.handedOver(name, Addr{k.w.meant(at.IP), at.Port}) {
 		return // it is left for who has taken its place, down or not (E-82, G-32)
 	}
-	if k.w.ownerMovedFrom(name, at) || k.w.isCutOver(name, at) {
-		return // following it needs no ODOWN (CL-20, D-18)
+	if k.w.ownerMovedFrom(name, at) {
+		return // following it needs no ODOWN (CL-20)
 	}
 	if k.w.now-m.electedAt >= opinionAge {
 		return // told late, by a disk or after a sleep: who saw it down then is not known any more

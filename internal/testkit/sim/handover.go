@@ -49,23 +49,6 @@ func (k *checker) handedOver(name string, at Addr) bool {
 	return k.w.successorOf(at) != nil || k.w.stranded(at)
 }
 
-// isCutOver reports whether the master at an address is outside the group, and a server of the group
-// has been promoted while it replicated from there.
-//
-// Rule: D-18.
-func (w *World) isCutOver(group string, at Addr) bool {
-	source := w.Instance(at)
-	if source == nil || source.opt.Group == group {
-		return false
-	}
-	for _, i := range w.Instances() {
-		if i.opt.Group == group && i.IsMaster() && i.Promotions > 0 && i.followed == at {
-			return true
-		}
-	}
-	return false
-}
-
 // stranded reports whether the Redis 6.2 master at an address follows its own
 // replica, or did a moment ago: a coordinated failover was interrupted there.
 //

@@ -23,6 +23,8 @@ func Wait(d *bestcopy.Decision, m Master, now time.Duration) string {
 	switch {
 	case d.Action != bestcopy.Wait:
 		return ""
+	case d.Reason.Cause == bestcopy.UnlistedSource:
+		return d.Reason.String() + ". " + StepForUnlistedSource(m.Name, d.Reason.Server)
 	case d.AwaitsMaster:
 		args := []string{"failover", m.Name}
 		if d.NeedsForce {
@@ -37,6 +39,12 @@ func Wait(d *bestcopy.Decision, m Master, now time.Duration) string {
 		text += " unless you correct the master's error (" + m.Error + ")"
 	}
 	return text
+}
+
+// StepForUnlistedSource says how an operator ends the wait for a master that replicates from source.
+func StepForUnlistedSource(master, source string) string {
+	return "If this is a migration or a copy, end it with REPLICAOF NO ONE on the configured master when the data has arrived. " +
+		"If that server is this group's master, follow it with " + advice.Gosentinel("config", "set", master, "adopt-source", source)
 }
 
 func stepForAwaitedMaster(d *bestcopy.Decision, m Master) string {
