@@ -32,7 +32,7 @@ var bestCopyDefects = []defect{
 		{"internal/rules/bestcopy/wait.go", "return after(start, t.EmptyWait)", "return start"},
 	}},
 	{name: "best copy: a non-member is adopted", transcript: "best-copy-other-group.txt", shows: `\+switch-master m1 10\.0\.0\.1 6379 10\.0\.7\.7 6379`, edits: []edit{
-		{"internal/rules/bestcopy/adopt.go", "case !t.isMember(k, in):", "case false:"},
+		{"internal/rules/bestcopy/adopt.go", "case !t.isListed(k) && !t.History.Recent(in.ReplID2):", "case false:"},
 	}},
 	{name: "best copy: a manual failover takes an unsynchronised replica", transcript: "best-copy-manual.txt", shows: `\+28\.\d+s \+switch-master`, edits: []edit{
 		{"internal/rules/bestcopy/table.go", "case t.guardsMaster() && !t.hasMastersData(k):", "case false:"},
