@@ -131,7 +131,8 @@ func (l *loader) mergeMaster(s *savedState, saved *Master) {
 		m.SyncRecord = "" // its members belong to the old group
 		return
 	}
-	if saved.DataHistory == "" && len(m.Replicas) > 0 {
+	isUnsaved := func(e Endpoint) bool { return !slices.ContainsFunc(saved.members(), e.same) }
+	if saved.DataHistory == "" && slices.ContainsFunc(m.Replicas, isUnsaved) {
 		m.Members = m.members() // the saved replicas replace the configured ones, which are still evidence (D-12)
 	}
 	m.Addr, m.ConfigEpoch, m.Replicas = saved.Addr, saved.ConfigEpoch, saved.Replicas
