@@ -89,7 +89,7 @@ func TestPrintedCommandFollowsTheSource(t *testing.T) {
 	master, former := failedOver(t, bed, testbed.RedisOptions{})
 	c := startWaiting(t, bed, former)
 	out := typeCommand(t, 1, "", "status --sentinel %s", c.Sentinels[0].Addr())
-	printed := regexp.MustCompile("follow it with `gosentinel ([^`]+)`").FindStringSubmatch(out)
+	printed := regexp.MustCompile("follow it with `gosentinel ([^`]+ --sentinel [^`]+)`").FindStringSubmatch(out)
 	require.NotNil(t, printed, out)
 	typeCommand(t, 0, "", "%s", printed[1])
 	awaitAllName(t, c, master)

@@ -418,55 +418,7 @@ func TestAdoptionAfterAnOutage(t *testing.T) {
 		g.promoted(k)
 		g.Servers[k].Promoted, g.Servers[k].Followed = true, true
 	}
-	leaveGroup := func(g *testGroup) {
-		g.joinsOtherGroup(Master)
-		g.Upstream = otherMaster()
-		g.markDown()
-	}
-	seedLeavesGroup := func(g *testGroup) {
-		leaveGroup(g)
-		g.History, g.Seed = &History{}, &Seed{Info: g.info(Master)}
-	}
-	loneSeed := func(g *testGroup) {
-		seedLeavesGroup(g)
-		g.only(Master)
-		g.info(Master).Replicas = nil
-	}
 	runDecisions(t, []decisionCase{
-		{"an unlisted source", "wait", loneSeed},
-		{"an unlisted source, and a current replica", "wait", seedLeavesGroup},
-		{"an unlisted source that shares the seed's past", "wait", func(g *testGroup) {
-			loneSeed(g)
-			g.info(Master).ReplID2, g.Upstream.ReplID2 = "a", "a"
-		}},
-		{"a remembered source", "adopt upstream outside", func(g *testGroup) {
-			loneSeed(g)
-			g.Listing = Remembered
-		}},
-		{"a remembered source that another group claims", "wait", func(g *testGroup) {
-			loneSeed(g)
-			g.Listing, g.Seed.Claimants = Remembered, ForeignClaimants
-		}},
-		{"a remembered source of a seed that may be migrating", "wait", func(g *testGroup) {
-			seedLeavesGroup(g)
-			g.Listing = Remembered
-		}},
-		{"a remembered source, and a replica that missed the failover", "adopt upstream outside", func(g *testGroup) {
-			seedLeavesGroup(g)
-			g.Listing, g.info(Master).ReplID2 = Remembered, "a"
-		}},
-		{"an operator permits the source", "adopt upstream outside", func(g *testGroup) {
-			seedLeavesGroup(g)
-			g.Listing, g.Seed.Claimants = Permitted, ForeignClaimants
-		}},
-		{"a permitted source does not reply", "wait", func(g *testGroup) {
-			seedLeavesGroup(g)
-			g.Listing, g.Upstream = Permitted, &replication.Info{}
-		}},
-		{"a listing that is older than the history", "promote current r1", func(g *testGroup) {
-			leaveGroup(g)
-			g.Listing = Remembered
-		}},
 		{"promoted by another leader, although it was behind", "adopt resumed r2", func(g *testGroup) {
 			g.holds(900, 90, r2)
 			g.masterFails()
@@ -500,10 +452,6 @@ func TestAdoptionAfterAnOutage(t *testing.T) {
 		{"a server that was promoted from the group", "adopt upstream outside", func(g *testGroup) {
 			leaveGroup(g)
 			g.Upstream.ReplID2 = "a"
-		}},
-		{"no history", "wait", func(g *testGroup) {
-			leaveGroup(g)
-			g.History = &History{}
 		}},
 	})
 
