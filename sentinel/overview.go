@@ -66,7 +66,7 @@ func (c *Core) overview(m *master) status.Overview {
 	o.Resources, o.Health = m.announcedInstance().resources(), status.HealthOf(c.serverProblems(m))
 	o.Problems = c.publicProblems(append(c.findings(m), c.ownFindings()...))
 	o.Failovers = m.failovers
-	o.Journal = m.journalReach()
+	o.Journal, o.LastBackup = m.journalReach(), m.lastBackup()
 	if verdict == status.VerdictNotReady {
 		o.NotReadyReason = c.notReadyReason(m)
 	}

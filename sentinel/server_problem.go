@@ -21,6 +21,21 @@ func (i *instance) resources() *status.ServerResources {
 	return r
 }
 
+// lastBackup returns the value of status.Overview.LastBackup. Every host takes its own backups, whatever its server's role.
+//
+// Rule: M-46.
+func (m *master) lastBackup() *int64 {
+	var newest int64
+	isScheduled := false
+	m.eachServer(func(i *instance) {
+		newest, isScheduled = max(newest, i.process.LastBackup), isScheduled || i.process.HasBackupSchedule
+	})
+	if !isScheduled {
+		return nil
+	}
+	return new(newest)
+}
+
 // serverProblems returns the memory, persistence and replication problems of m's servers.
 //
 // Rule: M-53.

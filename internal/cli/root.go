@@ -59,7 +59,7 @@ func newRoot(name string, start func()) *cobra.Command {
 	}
 	root.AddCommand(versionCommand(), replayCommand(), proxyCommand(), CheckConfigCommand(), mergeConfigCommand(), CompletionCommand())
 	root.AddCommand(initCommand(), applyCommand(), serverCommand(), readyCommand(), copyBinaryCommand(), checkWriteCommand())
-	root.AddCommand(installProxyCommand(), restartProxiesCommand())
+	root.AddCommand(installProxyCommand(), restartProxiesCommand(), uploadBackupsCommand())
 	root.AddCommand(Commands()...)
 	root.SetHelpFunc(func(c *cobra.Command, _ []string) { fmt.Fprint(c.OutOrStdout(), helpText(c)) })
 	root.SetHelpCommand(helpCommand())

@@ -60,10 +60,17 @@ func (s *supervisor) reportedStopTimeout() string {
 }
 
 func (s *supervisor) lastBackup() string {
-	if s.LastBackup == nil || s.LastBackup() == 0 {
+	if s.LastBackup == nil {
 		return ""
 	}
-	return strconv.FormatInt(s.LastBackup(), 10)
+	switch last := s.LastBackup(); last {
+	case 0:
+		return ""
+	case membership.NoBackupYet:
+		return "0"
+	default:
+		return strconv.FormatInt(last, 10)
+	}
 }
 
 func (s *supervisor) overdueBackup() membership.Condition {

@@ -61,6 +61,8 @@ type Overview struct {
 
 	Failovers FailoverCounts `json:"-"`
 	Journal   JournalReach   `json:"-"`
+	// LastBackup is the Unix time of the newest good backup on any server's host, or 0. It is nil if no host has a schedule.
+	LastBackup *int64 `json:"-"`
 
 	Addr           replication.Addr `json:"-"` // Address, by both host name and IP
 	Voters         int              `json:"-"` // Sentinels that count toward the majority, including this one

@@ -21,7 +21,7 @@ func masterNamed(name string) status.Overview {
 		Name: name, Address: "[::1]:6379", Replicas: 2, OKReplicas: 1, Sentinels: 3, OKSentinels: 3, Quorum: 2, Quorate: "OK", QuorateOK: true,
 		LastPongMS: 1500, LagBytes: &lag, SwitchedAt: 2000, Ready: true, DownAfterMS: 1000, Resources: &status.ServerResources{},
 		Failovers: status.FailoverCounts{Switched: 1, LedLast: true, Duration: time.Second, Measured: true},
-		Journal:   status.JournalReach{Oldest: 1, Newest: 2},
+		Journal:   status.JournalReach{Oldest: 1, Newest: 2}, LastBackup: new(int64(3)),
 		Diagnosis: &status.Diagnosis{Problems: []diagnosis.Problem{{Code: "host-loss"}, {Code: "host-loss"}}},
 		Problems:  status.Problems{{Master: name, Code: "host-loss", Text: "one host"}, {Master: name, Code: "host-loss", Text: "another"}},
 	}

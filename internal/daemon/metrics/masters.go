@@ -88,6 +88,7 @@ type masters struct {
 	status, ckquorum *family
 	failovers        *family
 	unplanned        *family
+	backups          *family
 	sync             syncFamilies
 	memory           resourceFamilies
 }
@@ -95,6 +96,7 @@ type masters struct {
 func newMasters() *masters {
 	m := &masters{
 		sync:      newSyncFamilies(),
+		backups:   newBackupFamily(),
 		memory:    newResourceFamilies("gosentinel_master_", "master_name")[:memoryMetrics],
 		status:    newFamily("redis_sentinel_master_status", "1 if master_status is ok, 0 if it is sdown or odown.", dto.MetricType_GAUGE, "master_name", "master_address", "master_status"),
 		ckquorum:  newFamily("redis_sentinel_master_ckquorum_status", "1 if SENTINEL CKQUORUM succeeds; the message label holds its reply.", dto.MetricType_GAUGE, "master_name", "message"),
@@ -136,7 +138,8 @@ func (m *masters) fill(all []status.Overview) (out []*dto.MetricFamily) {
 		m.sync.add(o.Name, o.Sync)
 		m.memory.add(o.Resources, o.Name)
 	}
-	for _, f := range slices.Concat([]*family{m.status, m.ckquorum, m.failovers, m.unplanned}, m.columns, m.sync.all(), m.memory) {
+	addBackups(m.backups, all)
+	for _, f := range slices.Concat([]*family{m.status, m.ckquorum, m.failovers, m.unplanned, m.backups}, m.columns, m.sync.all(), m.memory) {
 		if x := f.take(); x != nil {
 			out = append(out, x)
 		}

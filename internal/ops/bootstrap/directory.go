@@ -219,6 +219,10 @@ func (d *deployment) save(now time.Time) (map[string]hostplan.Files, error) {
 	if err != nil {
 		return nil, err
 	}
+	_, err = hostplan.UploadDestination(d.shared["backup.env"])
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", filepath.Join(d.root, "backup.env"), err)
+	}
 	_, err = d.withPasswords(d.shared["server.conf"]) // here, an error has the line number of the operator's file
 	if err != nil {
 		return nil, err

@@ -10,7 +10,7 @@ import (
 // backupPeriod is a day, the timer's random delay of three hours, and three more for the backup itself.
 const backupPeriod = 30 * time.Hour
 
-// OverdueBackup judges the age of a host's newest backup. Both results are "" unless it is overdue.
+// OverdueBackup judges the age of a host's newest good backup. Both results are "" unless it is overdue.
 // problem completes a sentence about the host.
 //
 // Rule: M-46.
@@ -19,7 +19,7 @@ func OverdueBackup(group string, age time.Duration) (problem, fix string) {
 		return "", ""
 	}
 	unit := syntax.ShellWord("gosentinel-backup@" + group)
-	return fmt.Sprintf("has saved no scheduled backup for %d hours", int(age.Hours())),
+	return fmt.Sprintf("has completed no scheduled backup for %d hours", int(age.Hours())),
 		"read `journalctl -u " + unit + "`, and repeat the backup with `systemctl start " + unit + "`"
 }
 

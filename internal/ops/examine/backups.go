@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"gosentinel/internal/ops/bootstrap"
-	"gosentinel/internal/ops/transfer"
+	"gosentinel/internal/ops/offsite"
+	"gosentinel/internal/rules/membership"
 )
 
 // scheduledBackups is where gosentinel-backup@.service writes.
@@ -24,28 +25,36 @@ func backupAges() map[string]time.Duration {
 	return ages
 }
 
-// BackupAge counts from the creation of the schedule until the first backup. It is 0 if there
-// is no schedule, or if the user may not list the backups.
+// BackupAge counts from the last change of the schedule until the first good backup. It is 0 if there
+// is no schedule, or if the user may not read the backups.
 func BackupAge(schedulePath, group string) time.Duration {
 	schedule, err := os.Stat(schedulePath)
 	if err != nil {
 		return 0
 	}
-	times, err := transfer.BackupTimes(filepath.Join(scheduledBackups, group), group)
+	last, err := lastGoodBackup(schedulePath, group)
 	switch {
-	case len(times) > 0:
-		return time.Since(times[len(times)-1])
+	case !last.IsZero():
+		return time.Since(last)
 	case errors.Is(err, os.ErrPermission):
 		return 0
 	}
 	return time.Since(schedule.ModTime())
 }
 
-// LastBackup returns the Unix time of this host's newest scheduled backup, or 0 if none is known.
-func LastBackup(group string) int64 {
-	times, _ := transfer.BackupTimes(filepath.Join(scheduledBackups, group), group) // an unreadable directory shows none
-	if len(times) == 0 {
+// LastBackup returns the Unix time of this host's newest good backup, membership.NoBackupYet, or 0 without a schedule.
+func LastBackup(schedulePath, group string) int64 {
+	_, err := os.Stat(schedulePath)
+	if err != nil {
 		return 0
 	}
-	return times[len(times)-1].Unix()
+	last, _ := lastGoodBackup(schedulePath, group) // an unreadable directory shows none
+	if last.IsZero() {
+		return membership.NoBackupYet
+	}
+	return last.Unix()
+}
+
+func lastGoodBackup(schedulePath, group string) (time.Time, error) {
+	return offsite.Backups{Group: group, Schedule: schedulePath, Dir: filepath.Join(scheduledBackups, group)}.LastGood()
 }

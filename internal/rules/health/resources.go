@@ -25,7 +25,7 @@ type Resources struct {
 	EvictedKeys int64 `json:"evicted_keys"`
 	// CommandsPerSecond is the server's own average over the last few seconds.
 	CommandsPerSecond int64 `json:"commands_per_second"`
-	// LastBackup is the Unix time of its host's newest scheduled backup. A supervisor reports it, not INFO.
+	// LastBackup is the Unix time of its host's newest good daily backup. A supervisor reports it, not INFO.
 	LastBackup int64 `json:"last_backup,omitempty"`
 	// PersistenceError names the file that the server has failed to write.
 	PersistenceError string `json:"persistence_error,omitempty"`

@@ -40,8 +40,11 @@ const StopRequested = "stopping"
 // StopTimeout accompanies StopRequested. The text is the supervisor's stop timeout in milliseconds.
 const StopTimeout = "stop-timeout"
 
-// LastBackup is the code of a host that has a scheduled backup. The text is the newest one's Unix time.
+// LastBackup is the code of a host that has a schedule for backups. The text is the Unix time of the newest good one, or 0.
 const LastBackup = "last-backup"
+
+// NoBackupYet takes the place of that time in the supervisor, where 0 means that there is no schedule.
+const NoBackupYet = -1
 
 // FinalOffset is the code of a server that is saving before it exits. The text is its replication offset.
 const FinalOffset = "final-offset"

@@ -48,5 +48,5 @@ func TestProcessRemembersWhenItsStopBegan(t *testing.T) {
 	p.RecordReport(map[string]string{membership.StopRequested: "yes", membership.FilesOutdated: "why"}, 1)
 	require.Equal(t, 1+filesReportTTL, p.FilesOutdatedUntil)
 	p.RecordReport(map[string]string{membership.StopRequested: "yes", membership.LastBackup: "7"}, 2)
-	require.Equal(t, Process{IsStopping: true, StoppingSince: 1, LastBackup: 7}, p)
+	require.Equal(t, Process{IsStopping: true, StoppingSince: 1, LastBackup: 7, HasBackupSchedule: true}, p)
 }

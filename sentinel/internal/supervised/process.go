@@ -21,6 +21,7 @@ type Process struct {
 	FilesOutdatedUntil time.Duration
 	Revision           Revision
 	LastBackup         int64 // Unix seconds, or 0 if there is none
+	HasBackupSchedule  bool
 	MemoryShare        int64 // bytes, or 0 if its supervisor does not derive maxmemory
 }
 
@@ -39,6 +40,7 @@ func (p *Process) RecordReport(conditions map[string]string, now time.Duration) 
 		p.FilesOutdatedUntil = now + filesReportTTL
 	}
 	p.LastBackup, _ = strconv.ParseInt(conditions[membership.LastBackup], 10, 64) // 0 if there is none
+	p.HasBackupSchedule = conditions[membership.LastBackup] != ""
 	p.MemoryShare, _ = strconv.ParseInt(conditions[membership.OwnShare], 10, 64)
 }
 
