@@ -64,6 +64,7 @@ func (c *Core) groupRegistration(m *master) replies.Registration {
 			reply.Peers = append(reply.Peers, c.replicaName(p.addr))
 		}
 	}
+	reply.MasterExit = m.masterExit()
 	if m.final.RunID == m.runID { // the final offset of an earlier process means nothing for this one
 		reply.FinalOffset = m.final.Offset
 	}

@@ -39,6 +39,7 @@ func (c *Core) recordConditions(m *master, addr replication.Addr, runID string, 
 	monitored := server != nil
 	if monitored {
 		server.process.RecordReport(texts, c.now.Mono) // the entries that are not faults, such as the revision or a stop request
+		m.recordCleanStop(server, runID, texts)
 		m.recordJournal(addr, texts[membership.Journal])
 	}
 	if monitored || !c.isUndeclared(m.options.Servers, addr) {

@@ -45,6 +45,7 @@ type syncState struct {
 	durability syncrep.Durability
 
 	emptiedRunID string // a process that was found empty when it was promoted
+	exitedRunID  string // the latest master process whose supervisor has reported its exit
 
 	sharedLoginUntil time.Duration // until then, an embedded proxy is assumed to use this Sentinel's login
 

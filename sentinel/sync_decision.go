@@ -20,6 +20,7 @@ func (c *Core) decideSynchronously(d *decision, g *bestcopy.Group, want *failove
 		masterIsUp = false // no member is pointed to a replaced master again, so none can catch up
 	}
 	request := syncrep.Request{Planned: masterIsUp, Force: want.force, WaitIsOver: c.syncWaitIsOver(m), Required: -1}
+	request.WaitsForAll = m.options.WaitForBestCopy.Set
 	since := never
 	if attempt != nil && attempt.state >= stateSelectSlave {
 		// Proxies may acknowledge writes until the election, so earlier INFO can lack some.
@@ -37,7 +38,8 @@ func (c *Core) decideSynchronously(d *decision, g *bestcopy.Group, want *failove
 		s.Promotable = !replication.Reject(s.Candidate, d.Limits).Applies()
 	}
 	for k := range servers {
-		servers[k].Waited = c.coldStartWaitIsOver(m.syncInstance(k))
+		i := m.syncInstance(k)
+		servers[k].Waited, servers[k].CleanStop = c.coldStartWaitIsOver(i), c.cleanStopOf(i)
 	}
 	d.sync = m.sync.record.Decide(servers, request)
 
@@ -66,13 +68,12 @@ func (c *Core) decideSynchronously(d *decision, g *bestcopy.Group, want *failove
 
 // coldStartWaitIsOver reports whether i has had its data loaded for failover-timeout of this outage. After most
 // members have restarted (a cold start), that ends the wait for missing members, which may have newer data. Time
-// before the data was loaded does not count, because hosts boot together however long the power was off. An explicit
-// wait-for-best-copy replaces this wait.
+// before the data was loaded does not count, because hosts boot together however long the power was off.
 //
-// Rule: SY-11.
+// Rule: SY-11, SY-31.
 func (c *Core) coldStartWaitIsOver(i *instance) bool {
 	m := i.of
-	if !m.sdown || m.options.WaitForBestCopy.Set {
+	if !m.sdown {
 		return false
 	}
 	return c.now.Mono-max(m.sdownSince, i.process.ServingSince) >= m.failoverTimeout

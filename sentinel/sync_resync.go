@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
@@ -40,6 +41,7 @@ type copyIntegrity struct {
 	stayedOut bool
 
 	rejections syncrep.Rejections
+	cleanStop  membership.CleanStop // its supervisor's claim
 }
 
 // isIncomplete reports whether i is marked as possibly lacking commands. The mark is saved by address, so it survives

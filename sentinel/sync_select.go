@@ -260,7 +260,7 @@ func (c *Core) syncMaySucceed(m *master) bool {
 	return d.sync.Required >= 0 && slices.ContainsFunc(m.replicas, hasStaleInfo)
 }
 
-// logSyncChoice logs a promotion that does not rest on the members' offsets, and records its risk of data loss.
+// logSyncChoice logs a promotion that does not rest on the offsets of running members, and records its risk of data loss.
 func (c *Core) logSyncChoice(m *master, d *decision) {
 	f, chosen := &m.failover, d.chosen()
 	p := diagnose.SyncPromotion{
@@ -278,6 +278,10 @@ func (c *Core) logSyncChoice(m *master, d *decision) {
 			m.noteRisk(chosen.addr, risk)
 		}
 		c.logCoded(event.LevelWarning, event.Event{Code: event.LogSyncColdStart, Master: m.name, Epoch: uint64(f.epoch)}, line)
+	case syncrep.Complete:
+		if d.sync.IsCleanStop {
+			c.logLine(event.LevelWarning, p.CleanStop())
+		}
 	case syncrep.DurableMaster: // the master has restarted with appendfsync always, so its file has every write
 		c.logLine(event.LevelWarning, p.DurableMaster())
 	}

@@ -17,13 +17,15 @@ import (
 
 // storedGroup is supervised servers with append-only files, and three Sentinels.
 type storedGroup struct {
-	t         *testing.T
-	servers   []*stored
-	sentinels []*testbed.Sentinel
+	t            *testing.T
+	servers      []*stored
+	sentinels    []*testbed.Sentinel
+	sentinelPort int // of the first
 }
 
 func startStoredGroup(t *testing.T, bed *testbed.Bed, servers, syncReplicas int) *storedGroup {
 	g, ports := &storedGroup{t: t}, []int{bed.Port(), bed.Port(), bed.Port()}
+	g.sentinelPort = ports[0]
 	for range servers {
 		g.servers = append(g.servers, superviseStored(t, bed, ports[0], "yes"))
 	}

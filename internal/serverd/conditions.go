@@ -25,6 +25,8 @@ func (s *supervisor) conditionArguments() (args []string) {
 		{Code: membership.StopRequested, Text: s.stopRequest()},
 		{Code: membership.StopTimeout, Text: s.reportedStopTimeout()},
 		{Code: membership.FinalOffset, Text: s.finalOffset},
+		{Code: membership.Exited, Text: s.data.exited},
+		{Code: membership.Resumes, Text: s.data.resumes.String()},
 		s.overdueBackup(),
 		{Code: membership.LastBackup, Text: s.lastBackup()},
 		{Code: membership.OwnShare, Text: s.reportedShare()},

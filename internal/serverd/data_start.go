@@ -34,6 +34,10 @@ type dataState struct {
 	leftBehind *[]stamp
 	// isDamaged says that the stop has found append-only files that may not load.
 	isDamaged bool
+	// resumes is the claim of the final snapshot that the server has started from, or the zero value.
+	resumes membership.CleanStop
+	// exited is the text of that condition, or "".
+	exited string
 
 	reports []membership.Report // of the latest registration before the final snapshot
 	// replacedSettings has the operator's values of the settings that the supervisor has changed temporarily.
@@ -71,6 +75,7 @@ func (s *supervisor) chooseData() error {
 		MayServe:          s.mayServeAtStart,
 		SnapshotBytes:     s.data.seen.Size,
 	}
+	s.takeClaim(found)
 	switch found.Decide() {
 	case membership.KeepSnapshot:
 		kept := files.keptPath()

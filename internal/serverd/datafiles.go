@@ -53,6 +53,7 @@ type snapshotRecord struct {
 	AppendOnly []stamp `json:"append_only,omitempty"`
 	// SyncMaster says that the server stopped as the master of a synchronous group.
 	SyncMaster bool           `json:"sync_master,omitempty"`
+	CleanStop  storedClaim    `json:"clean_stop,omitzero"`
 	Abandoned  abandonedFiles `json:"abandoned,omitzero"`
 }
 

@@ -266,6 +266,9 @@ func (s *supervisor) supervise(running context.Context, server *child, signals <
 			exited()
 			workers.Wait()
 			s.recordExit(status)
+			if status == 0 {
+				s.claimCleanStop()
+			}
 			if hasAbandonedSave {
 				return 0
 			}

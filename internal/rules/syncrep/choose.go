@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"gosentinel/internal/rules/bestcopy"
+	"gosentinel/internal/rules/membership"
 	"gosentinel/replication"
 )
 
@@ -43,6 +44,8 @@ type Server struct {
 	FlushesEarly bool
 	// Waited says that it has waited long enough for missing members since it loaded its data.
 	Waited bool
+	// CleanStop is what its supervisor claims for the process of Info. Only Decide uses it.
+	CleanStop membership.CleanStop
 	// Promotable says that nothing but its data can prevent its promotion, and Candidate is its
 	// rank. Only Decide uses them.
 	Promotable bool

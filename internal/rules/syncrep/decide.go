@@ -15,6 +15,10 @@ type Request struct {
 	// Required is an earlier Assessment.Required of this election, or -1. Clients that bypass the
 	// proxies keep moving the offsets, so the lowest one counts.
 	Required int64
+	// WaitsForAll says that wait-for-best-copy is set, so that a cold start does not continue without a member.
+	WaitsForAll bool
+
+	hasResumed bool // members that have stopped cleanly count as valid
 }
 
 // Basis is the rule by which a server was selected.
@@ -40,6 +44,9 @@ type Choice struct {
 	Awaited int
 	// IntactFiles says that a cold start waits for missing members only until enough servers have Waited.
 	IntactFiles bool
+	// IsCleanStop says that members which have stopped cleanly show that Server has every acknowledged write.
+	// Without a Server, they will once one has Waited.
+	IsCleanStop bool
 	// AwaitsFormerMember says that no member has data, so a cold start waits for a server that has left the group.
 	AwaitsFormerMember bool
 	// Bars say why the mode excludes each server, or are nil.
@@ -64,8 +71,12 @@ type selection struct {
 // Decide selects the server that replaces the configured master servers[0], which after a restart
 // can be that server itself. Failovers, dry runs and explanations all use it.
 //
-// Rule: SY-5, SY-10, SY-11, SY-12.
+// Rule: SY-5, SY-10, SY-11, SY-12, SY-31.
 func (r *Record) Decide(servers []Server, request Request) Choice {
+	return r.afterCleanStop(r.decide(servers, request), servers, request)
+}
+
+func (r *Record) decide(servers []Server, request Request) Choice {
 	a := r.Assess(servers)
 	isLower := a.Required < 0 || request.Required < a.Required
 	if request.Required >= 0 && isLower {
@@ -192,7 +203,7 @@ func (s *selection) compare(k, other int) (preferred bool, advantage Advantage) 
 		return a.isMaster(), IsMasterAlready
 	case other == bestcopy.Master:
 		// A configured master that has kept running was demoted on purpose. One that has restarted keeps its place.
-		return s.isValid(other), NoAdvantage
+		return s.isValid(other) && !s.hasResumed, NoAdvantage
 	case a.StaleFile != b.StaleFile:
 		return b.StaleFile, HasCompleteFile
 	case s.hasFollowers(k) != s.hasFollowers(other):

@@ -79,7 +79,7 @@ func (s *selection) intactFiles(entries []bestcopy.Entry) (intact, waited bool) 
 			waitedFiles++
 		}
 	}
-	return files >= s.Replicas, waitedFiles >= s.Replicas && s.servers[master.Server].Waited
+	return files >= s.Replicas, waitedFiles >= s.Replicas && s.servers[master.Server].Waited && !s.WaitsForAll
 }
 
 // holdsGroupData excludes an empty snapshot, which the group's first full sync may have left.

@@ -33,6 +33,8 @@ hidden byte holds;        /* the proxy holds a reply and runs barriers while it 
 hidden byte probes;       /* barriers run at any time, and the offset is read behind the command on its own connection */
 hidden byte queries;      /* the proxy also reads the replicas' own offsets, one at a time */
 hidden byte cold;         /* servers have append-only files, and a cold start can continue without some members */
+hidden byte stops;        /* how many clean stops */
+hidden byte restores;     /* how often the disk of a clean stop is restored or cloned, with its claim */
 hidden byte check_durable, check_available, goal;
 
 /* Each switch removes one rule or assumption. */
@@ -46,6 +48,7 @@ hidden byte no_lowest_offset, no_member_listed, no_follow, no_lineage;
 hidden byte no_probe_connection, no_probe_id, no_forget_offset;
 hidden byte no_query_member, no_query_id, no_query_forget;
 hidden byte no_cold_master, no_cold_intact, no_cold_restarts;
+hidden byte no_claim_exit, no_claim_master, no_claim_process, no_claim_address, no_claim_checksum, no_claim_data;
 
 hidden byte linearizable, durable, available, unreached, i, j, n, set;
 hidden short offset;
@@ -65,6 +68,8 @@ typedef Record {
 	byte k;             /* 0 if the epoch has no record */
 	byte master, id, members;
 	byte running;       /* the members that still have the record's run ID */
+	byte resumed;       /* the members whose process has a claim that counts under this record */
+	bool imaged;        /* the claim in the disk image counts under this record */
 	byte inheritedID, inherited
 }
 
@@ -87,7 +92,8 @@ Attempt attempt[EPOCHS];
 byte epoch, settled;
 byte written;
 byte seen; /* the writes that released replies have acknowledged or shown */
-byte restarted, flushed, renewed, delayed, detached;
+byte restarted, flushed, renewed, delayed, detached, stopped, restored;
+byte imageOf, imageHistory, imageID; /* a copy of one disk after a clean stop; imageID is 0 if there is none */
 unsigned unknown : 2; /* the writes that the older version cannot execute */
 bool disconnected;    /* the master does not list server 1 */
 byte intact;          /* the servers whose data is that of an append-only file which lacks at most its last write */
@@ -138,7 +144,7 @@ inline measure(e, s) {
 /* SY-4: like measure, but also -1 unless s is a valid member. */
 inline assess(e, s) {
 	measure(e, s);
-	IF(!HAS((no_run_id -> record[e].members : record[e].running), s), offset = -1)
+	IF(!HAS((no_run_id -> record[e].members : record[e].running | record[e].resumed), s), offset = -1)
 }
 
 inline clearAttempt(e) {
@@ -148,7 +154,8 @@ inline clearAttempt(e) {
 
 inline setRecord(e, newK, newMaster, newID, newMembers, newRunning, fromID, fromOffset) {
 	record[e].k = newK; record[e].master = newMaster; record[e].id = newID; record[e].members = newMembers;
-	record[e].running = newRunning; record[e].inheritedID = fromID; record[e].inherited = fromOffset
+	record[e].running = newRunning; record[e].inheritedID = fromID; record[e].inherited = fromOffset;
+	record[e].resumed = 0; record[e].imaged = false
 }
 
 inline newID(s, keepOld) {
@@ -160,7 +167,7 @@ inline newID(s, keepOld) {
 	:: i == SERVERS -> break
 	:: else ->
 		if
-		:: server[i].id == n || server[i].id2 == n || i < EPOCHS && (record[i].id == n || record[i].inheritedID == n || attempt[i].id == n) -> n = n + SERVERS; i = 0
+		:: imageID == n || server[i].id == n || server[i].id2 == n || i < EPOCHS && (record[i].id == n || record[i].inheritedID == n || attempt[i].id == n) -> n = n + SERVERS; i = 0
 		:: else -> i++
 		fi
 	od;
@@ -178,13 +185,13 @@ inline replicaOf(s, m) {
 inline checkDurable() {
 	set = 0;
 	for (i : 0 .. SERVERS - 1) { set = set | DATA(i) }
-	CHECK(durable, !check_durable || restarted + flushed > record[settled].k || (seen & ~set) == 0)
+	CHECK(durable, !check_durable || restarted + flushed + restored > record[settled].k || (seen & ~set) == 0)
 }
 
 /* The server is not a valid member until it rejoins. */
 inline invalidate(s) {
 	for (i : 0 .. EPOCHS - 1) {
-		record[i].running = record[i].running & ~BIT(s);
+		record[i].running = record[i].running & ~BIT(s); record[i].resumed = record[i].resumed & ~BIT(s);
 		IF(attempt[i].phase == PROMOTING && attempt[i].chosen == s && !no_verify, clearAttempt(i)) /* SY-6 */
 	}
 }
@@ -208,6 +215,50 @@ inline restart(s, kept, snapshot) {
 	:: else -> server[s].follows = NONE
 	fi;
 	invalidate(s);
+	checkDurable()
+}
+
+inline loadSnapshot(s, writesInIt, idInIt) {
+	server[s].history = writesInIt; server[s].id = idInIt; server[s].id2 = 0; server[s].fork = 0;
+	server[s].flushed = false; server[s].orders = 0; server[s].follows = NONE;
+	server[s].skipped = server[s].skipped & server[s].history;
+	invalidate(s)
+}
+
+/*
+ * SY-31. A claim names the stopped process, and a master that had exited by then, which may be the same.
+ * A crash at any step of the stop or the start, and a supervisor of a release without claims, are a
+ * restart from a snapshot. A Sentinel without claims is a leader that does not read the server, and
+ * repointing never depends on a claim.
+ */
+#define CLAIMS(e, s) (HAS(record[e].resumed, s) && UP(s) == NONE || \
+	HAS((no_claim_process -> record[e].members : record[e].running), s) && \
+	(s == record[e].master || !HAS(record[e].running, record[e].master) || no_claim_exit))
+
+inline stopCleanly(s, copied) {
+	stopped++;
+	printf("server %d stops cleanly, and loads its final snapshot\n", s);
+	set = 0;
+	for (j : 0 .. EPOCHS - 1) { IF(CLAIMS(j, s) && (!server[s].flushed || no_claim_data), set = set | BIT(j)) }
+	/* The snapshot of a server that has discarded its data still has the position. */
+	IF(server[s].flushed && no_claim_data, server[s].skipped = server[s].history);
+	IF(server[s].flushed && !no_claim_data, server[s].history = 0; server[s].id = 0);
+	loadSnapshot(s, server[s].history, server[s].id);
+	for (j : 0 .. EPOCHS - 1) {
+		IF(HAS(set, j), record[j].resumed = record[j].resumed | BIT(s));
+		IF(copied, record[j].imaged = HAS(set, j))
+	}
+	IF(copied, imageOf = s; imageHistory = server[s].history; imageID = server[s].id; printf("its disk was copied before that start\n"))
+}
+
+/* This also covers a claim that a start has failed to erase. An older snapshot does not match the claim's checksum. */
+inline restoreImage(s, isOlder) {
+	restored++;
+	printf("server %d starts from the copy of disk %d; older snapshot: %d\n", s, imageOf, isOlder);
+	loadSnapshot(s, (isOlder -> 0 : imageHistory), imageID);
+	for (j : 0 .. EPOCHS - 1) {
+		IF(record[j].imaged && (s == imageOf || no_claim_address) && (!isOlder || no_claim_checksum), record[j].resumed = record[j].resumed | BIT(s))
+	}
 	checkDurable()
 }
 
@@ -273,6 +324,11 @@ end:	do
 	:: d_step { LOSSY && cold && OFFSET(me) >= 2 -> restart(me, 2, false) }
 	:: d_step { restarted < restarts && fsync_always && MASTER(me) -> restart(me, (server[me].rewriting -> 0 : 3), false) }
 
+	:: d_step { stopped < stops -> stopCleanly(me, false) }
+	:: d_step { stopped < stops && restored < restores && imageID == 0 -> stopCleanly(me, true) }
+	:: d_step { restored < restores && imageID != 0 -> restoreImage(me, false) }
+	:: d_step { restored < restores && imageID != 0 -> restoreImage(me, true) }
+
 	/* SY-20. The command may reach any server at any time, which includes every delay. */
 	:: d_step { detached < detaches && UP(me) != NONE -> detached++; server[me].follows = NONE; printf("server %d is detached\n", me) }
 
@@ -310,6 +366,8 @@ inline release(shown) {
 	CHECK(unreached, !(goal == 9 && seen != 0 && HAS(older, ROUTE) && restarted > 0));
 	CHECK(unreached, !(goal == 10 && shown != 0 && ROUTE == 0 && OFFSET(2) == 0 && TWIN_LISTED));
 	CHECK(unreached, !(goal == 12 && shown != 0 && ROUTE == 0 && HAS(intact, 0) && HAS(record[settled].running, 2) && STREAMS(2, 0)));
+	CHECK(unreached, !(goal == 15 && shown != 0 && stopped == members && ROUTE == 0 && record[settled].inherited > 0 && marked));
+	CHECK(unreached, !(goal == 16 && shown != 0 && stopped == members && ROUTE != 0 && record[settled].inherited > 0 && marked));
 	CHECK(unreached, !(goal == 11 && shown != 0 && marked))
 }
 
@@ -335,7 +393,7 @@ inline confirm(shown, wanted) {
 
 inline dropReply() {
 	stage = 0; reply = 0; target = 0;
-	IF(goal != 7, marked = false)
+	IF(goal != 7 && goal < 15, marked = false)
 }
 
 inline pass() {
@@ -538,6 +596,8 @@ end:	do
 		:: offset >= A.length && !(server[j].flushed && A.length > 0 && OFFSET(j) == A.length) || no_verify ->
 			setRecord(me, BASE.k, A.chosen, server[A.chosen].id, BASE.members, BASE.running | BIT(A.chosen),
 				(A.recovering -> 0 : BASE.id), A.required);
+			IF(no_claim_master, record[me].resumed = BASE.resumed; record[me].imaged = BASE.imaged);
+			IF(goal >= 15 && BASE.running == 0, marked = true);
 			printf("leader %d creates a record with master %d\n", me, A.chosen);
 			clearAttempt(me)
 		:: else -> A.phase = SELECTING; A.chosen = 0; A.id = 0; A.length = 0
@@ -591,6 +651,8 @@ init {
 		LOAD(no_snapshot_source);
 		LOAD(no_lowest_offset); LOAD(no_member_listed); LOAD(no_follow); LOAD(no_lineage);
 		LOAD(cold); LOAD(no_cold_master); LOAD(no_cold_intact); LOAD(no_cold_restarts);
+		LOAD(stops); LOAD(restores); LOAD(no_claim_exit); LOAD(no_claim_master); LOAD(no_claim_process);
+		LOAD(no_claim_address); LOAD(no_claim_checksum); LOAD(no_claim_data);
 		assert(k > 0 && k < members && members <= servers && servers <= SERVERS && writes <= 2 && elections < EPOCHS);
 		assert((!twin || twin >= members && twin < servers && !changes) && (!holds || stepwise));
 

@@ -65,6 +65,9 @@ func (f *BlockedFailover) Wait() SyncWait {
 	shortfall := SyncMembers{f.Record, f.Choice.Assessment}.Shortfall()
 	mayReturn := func(r syncrep.Report) bool { return r.Standing == syncrep.Unreachable || r.Standing == syncrep.Loading }
 	switch {
+	case f.Choice.IsCleanStop:
+		return SyncWait{Cause: shortfall + ". The members that stopped cleanly have every acknowledged write, so the group continues automatically after failover-timeout (" +
+			status.Lasting(f.FailoverTimeout) + "). Wait for that, or bring a missing member back"}
 	case f.Choice.IntactFiles && !f.WaitsForBestCopy:
 		return SyncWait{Cause: shortfall + ". Enough members have loaded intact append-only files, so the cold start continues automatically after failover-timeout (" +
 			status.Lasting(f.FailoverTimeout) + "). Wait for that, or bring a missing member back"}
@@ -197,6 +200,13 @@ func (p *SyncPromotion) IsColdStartRisky() bool {
 // DurableMaster returns the log line for a restarted master that stays the master.
 func (p *SyncPromotion) DurableMaster() string {
 	return fmt.Sprintf("Master %s of '%s' has restarted with appendfsync always, so it has every acknowledged write", p.Server, p.Master)
+}
+
+// CleanStop returns the log line for a promotion that rests on members which have stopped cleanly.
+//
+// Rule: SY-31.
+func (p *SyncPromotion) CleanStop() string {
+	return fmt.Sprintf("Members of '%s' have restarted after a clean stop. Promoting %s, which has every acknowledged write", p.Master, p.Server)
 }
 
 // SyncMembersChanged returns the log line for a record that an election has changed.

@@ -20,7 +20,7 @@ type Registration struct {
 	Reliance                     membership.Reliance
 
 	// The reply omits these fields if they are zero. MasterID is sent with Standing, for a cluster node.
-	FinalOffset                 string
+	FinalOffset, MasterExit     string
 	NewestRevision, MasterLimit int64
 	Share                       membership.GroupShare
 	Standing                    membership.Standing
@@ -50,6 +50,9 @@ func (r *Registration) Reply() resp.Value {
 	add("quorum", strconv.Itoa(r.Quorum))
 	if r.FinalOffset != "" {
 		add(membership.FinalOffset, r.FinalOffset)
+	}
+	if r.MasterExit != "" {
+		add(membership.MasterExit, r.MasterExit)
 	}
 	if r.NewestRevision > 0 {
 		add(membership.NewestRevision, strconv.FormatInt(r.NewestRevision, 10))
