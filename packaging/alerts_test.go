@@ -35,7 +35,7 @@ func TestAlerts(t *testing.T) {
 	needs(t, "promtool")
 	dir := filepath.Join("..", "deploy", "prometheus")
 	output(t, "promtool", "check", "rules", filepath.Join(dir, "gosentinel.rules.yml"))
-	output(t, "promtool", "test", "rules", filepath.Join(dir, "gosentinel.rules.test.yml"))
+	output(t, "promtool", "test", "rules", filepath.Join(dir, "gosentinel.rules.test.yml"), filepath.Join(dir, "gosentinel.backups.test.yml"))
 
 	tests := read(t, "deploy/prometheus/gosentinel.rules.test.yml")
 	for _, g := range alertRules(t).Groups {

@@ -343,6 +343,25 @@ tests:
               command: gosentinel explain m
               runbook: "docs/guides/troubleshooting.md#memorynearlyfull"
 
+  - name: BackupOverdue
+    interval: 30s
+    input_series:
+      # The test's clock starts at 0, so this backup is 30 hours old after two minutes.
+      - {series: 'gosentinel_last_backup_timestamp_seconds{job="gosentinel",instance="a",name="stopped"}', values: '-107880x30'}
+      - {series: 'gosentinel_diagnosis{job="gosentinel",instance="a",master_name="stopped",code="backup-overdue",address="x:1"}', values: '1x30'}
+    alert_rule_test:
+      - {alertname: BackupOverdue, eval_time: 7m, exp_alerts: []}
+      - {alertname: Degraded, eval_time: 8m, exp_alerts: []}
+      - alertname: BackupOverdue
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {job: gosentinel, name: stopped, severity: warning}
+            exp_annotations:
+              summary: "stopped has had no good backup for 30 hours"
+              description: "No host has saved a daily backup, or none has uploaded one to UPLOAD_TO. The command names the hosts and their logs."
+              command: gosentinel status
+              runbook: "docs/guides/troubleshooting.md#backupoverdue"
+
   - name: PersistenceFailing
     interval: 30s
     input_series:

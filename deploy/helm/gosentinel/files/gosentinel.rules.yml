@@ -109,6 +109,20 @@ groups:
           description: "A failover would not succeed now. Fix the reported cause before the master fails."
           command: *explainMaster
           runbook: "docs/guides/troubleshooting.md#notready"
+      - alert: BackupOverdue
+        # The range remembers a backup whose host is gone. Without any backup, the 30 hours count from the first sample.
+        expr: >-
+          time() - max by (job, name) (max_over_time(gosentinel_last_backup_timestamp_seconds[30h])) > 30 * 3600
+          and on (job, name) gosentinel_last_backup_timestamp_seconds
+          and on (job, name) (gosentinel_last_backup_timestamp_seconds != 0
+          or last_over_time(gosentinel_last_backup_timestamp_seconds[30h] offset 30h))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.name }} has had no good backup for 30 hours"
+          description: "No host has saved a daily backup, or none has uploaded one to UPLOAD_TO. The command names the hosts and their logs."
+          command: "gosentinel status"
+          runbook: "docs/guides/troubleshooting.md#backupoverdue"
       - alert: Degraded
         # Every cause that no other alert reports. The address label gives each replica of a rolling restart
         # its own five minutes. A Sentinel without a majority sees everything else as down, and one that cannot
@@ -123,6 +137,7 @@ groups:
           unless on (job, code) gosentinel_problem{code=~"out-of-memory|memory-nearly-full|persistence|config-outdated"}
           unless gosentinel_diagnosis{code=~"disk-full|rewrite-needed|proxy-error|writes-paused"}
           unless (gosentinel_diagnosis{code="master-down"} and on (job, master_name) ALERTS{alertstate="firing", alertname="MasterDown"})
+          unless (gosentinel_diagnosis{code="backup-overdue"} and on (job) ALERTS{alertstate="firing", alertname="BackupOverdue"})
           unless on (job, code) gosentinel_problem{code=~"sync-(loop|blocked|activating|at-risk|no-spare)|cluster-down|cluster-stuck|host-loss|no-replica"})
           or max by (job, master_name, code) (gosentinel_diagnosis{code=~"proxy-error|writes-paused"}
           unless on (job, instance, master_name) (gosentinel_master_sentinels_usable < gosentinel_master_sentinels_needed)
