@@ -49,7 +49,8 @@ type Options struct {
 	RewriteWait time.Duration
 	// Login returns the current credentials and certificates for the Sentinels.
 	Login func() (survey.Options, error)
-	// LastBackup returns the Unix time of this host's newest scheduled backup, or 0. It may be nil, and must not block.
+	// LastBackup returns the Unix time of this host's newest good backup, membership.NoBackupYet, or 0 without a
+	// schedule. It may be nil, and must not block.
 	LastBackup func() int64
 	// OverdueBackup returns the cause and the step of the condition backup-overdue, or "". It may be nil, and must not block.
 	OverdueBackup func() (cause, step string)
