@@ -419,6 +419,10 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 		c.endAttempt(m)
 		return
 	}
+	if f.kind.Coordinates() && f.hasLostTarget() {
+		c.touch(&m.node) // stepSwitchover falls back
+		return
+	}
 	if !f.kind.Coordinates() && !c.mayConfirm(m, r) { // r has restarted, or is late and another leader may have been elected
 		return
 	}

@@ -156,10 +156,6 @@ func (c *Core) applyInfoToSwitchover(m *master, askedAt time.Duration) {
 func (c *Core) persistSwitchover(m *master) {
 	f := &m.failover
 	r := f.promoted
-	if f.hasLostTarget() {
-		c.touch(&m.node) // stepSwitchover falls back
-		return
-	}
 	if f.switchover.Step != switchover.Promoting { // that step includes the rewrite
 		c.sendOrder(&r.instance, replication.Addr{}) // r is a master already, but a promotion includes CONFIG REWRITE
 	}
