@@ -137,9 +137,6 @@ func TestSwitchoversUnderWrites(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			fixture.NeedsOriginal(t)
-			if tc.words == nil {
-				tier.Gate(t)
-			}
 			if !tc.keeps && *switchovers < 20 {
 				tier.NotApplicable(t, "this case only measures, with a count of 20 or more")
 			}
