@@ -13,7 +13,8 @@ import (
 //
 // Rule: I-11, B-703, B-740, B-111, B-116, B-303.
 func TestWritesLostInOrder(t *testing.T) {
-	failover := func(w *World) { w.nodes[0].Command(nil, "SENTINEL", "FAILOVER", "m1") }
+	var command []string
+	failover := func(w *World) { w.nodes[0].Command(nil, command...) }
 	begun := func(w *World) {
 		failover(w)
 		w.Run(10 * time.Millisecond) // it is told when it is written
@@ -56,6 +57,10 @@ func TestWritesLostInOrder(t *testing.T) {
 		{"silence since then", soon(silent), true, true},
 	} {
 		for originals, want := range map[int]bool{0: tc.ours, 3: tc.originals} {
+			command = []string{"SENTINEL", "FAILOVER", "m1"}
+			if originals == 0 {
+				command = append(command, "FORCE") // a plain one would lose nothing
+			}
 			p := &Plan{
 				Seed: 1, Sentinels: 3, Originals: originals, Masters: 1, Replicas: 1, Quorum: 2, DownAfter: 5 * time.Second, Timeout: 6 * time.Second,
 				Parallel: 1, Clients: true, Options: Options{Seed: 1, Latency: 25 * time.Millisecond, Fsync: time.Millisecond},
