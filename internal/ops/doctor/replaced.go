@@ -39,7 +39,7 @@ func (p UnitProcess) replacedCode() (files []string) {
 		}
 		// Anonymous memory, as of a JIT compiler, also appears as a deleted file.
 		file := strings.Join(fields[5:], " ")
-		if path.Dir(file) != "/" && !strings.HasPrefix(file, "/dev/") {
+		if path.Dir(file) != "/" && file != "/dev/zero" {
 			files = append(files, file)
 		}
 	}
