@@ -92,6 +92,8 @@ func removeServer(files directory) {
 	for _, name := range []string{"backup.env", "server.conf", "server.env", "supervisor.conf"} {
 		delete(files, name)
 	}
+	// A witness takes no backups, so it needs no secret of their storage.
+	maps.DeleteFunc(files, func(name string, _ []byte) bool { return strings.HasPrefix(name, "RCLONE_") })
 }
 
 func (d *deployment) sourceOf(name string) string {

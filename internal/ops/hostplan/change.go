@@ -24,7 +24,7 @@ func Directives(text []byte) (lines []string) {
 }
 
 var (
-	secretSetting = regexp.MustCompile(`(?i)^((?:#gosentinel\s+(?:proxy\s+\S+\s+)?|sentinel\s+)?[^\s=]*(?:pas|auth|secret|token|key\b|rename|loadmodule)[^\s=]*)[\s=].*`)
+	secretSetting = regexp.MustCompile(`(?i)^((?:#gosentinel\s+(?:proxy\s+\S+\s+)?|sentinel\s+)?[^\s=]*(?:pas|auth|secret|token|key\b|rename|loadmodule|rclone_)[^\s=]*)[\s=].*`)
 	publicRule    = regexp.MustCompile(`^(\(?[-+~&%].*|on|off|nopass|reset(pass|keys|channels|roles)?|role=[^>#]*|all(keys|channels|commands))$`)
 )
 
