@@ -44,7 +44,7 @@ func (c *Core) registerCommand(in Request) {
 	c.recordConditions(m, addr, args.RunID, args.Conditions) // what the supervisor reports, such as a requested stop
 	role, reason := c.registerServer(m, addr, args.RunID)
 	reply := c.groupRegistration(m)
-	reply.Fence = m.recordFence(role, args.Conditions[membership.FenceField])
+	reply.Fence, reply.HasFence = m.recordFence(role, args.Conditions[membership.FenceField])
 	reply.Role, reply.Reason, reply.Reliance = role, refusal.Text(reason), c.reliance(m, addr, args.RunID)
 	if m.shard != nil {
 		reply.Standing, reply.MasterID = c.nodeStanding(m, addr), m.shard.Owner

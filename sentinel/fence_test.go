@@ -9,11 +9,25 @@ import (
 )
 
 // Rule: M-43.
-func TestOnlyMembersChangeTheFence(t *testing.T) {
+func TestOnlyMastersChangeTheFence(t *testing.T) {
 	var m master
-	require.Zero(t, m.recordFence(membership.Pending, "1"))
-	require.EqualValues(t, 3, m.recordFence(membership.Replica, "3"))
-	for _, text := range []string{"", "2", "-1", "x", "9223372036854775807"} {
-		require.EqualValues(t, 3, m.recordFence(membership.Master, text))
+	for k, step := range []struct {
+		role      membership.Role
+		text      string
+		want      membership.Fence
+		mustRelay bool
+	}{
+		{membership.Replica, "1", 0, false}, // the master's number is unknown
+		{membership.Master, "", 0, false},
+		{membership.Replica, "1", 0, true}, // its disk is from another group
+		{membership.Master, "3", 3, true},
+		{membership.Pending, "4", 3, true},
+		{membership.Master, "2", 3, true},
+		{membership.Master, "x", 3, true},
+		{membership.Master, "9223372036854775807", 3, true},
+	} {
+		got, mustRelay := m.recordFence(step.role, step.text)
+		require.Equal(t, step.want, got, k)
+		require.Equal(t, step.mustRelay, mustRelay, k)
 	}
 }

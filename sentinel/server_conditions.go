@@ -24,6 +24,7 @@ type serverReports struct {
 	journals   supervised.Journals
 	final      supervised.FinalOffset
 	fence      membership.Fence
+	knowsFence bool // a master's supervisor has registered
 }
 
 // recordConditions stores what one SENTINEL REGISTER reports about the server at addr. Each registration lists all
@@ -93,16 +94,17 @@ func (m *master) recordJournal(addr replication.Addr, summary string) {
 	m.journals.Set(addr, summary)
 }
 
-// recordFence returns the highest fence that a member has reported. It keeps that while the servers are down, so that
-// one that has missed an import learns of it. A pending server may have another group's files, and so does not count.
+// recordFence returns the highest fence that a master has reported, and whether the server must learn it. It keeps that
+// while the servers are down, so that one that has missed an import learns of it. Any other server may have another
+// group's files, and so does not count.
 //
 // Rule: M-43.
-func (m *master) recordFence(role membership.Role, text string) membership.Fence {
-	number, err := syntax.Int(text, 1, membership.MaxFence)
-	if err == nil && role != membership.Pending {
-		m.fence = max(m.fence, membership.Fence(number))
+func (m *master) recordFence(role membership.Role, text string) (highest membership.Fence, mustRelay bool) {
+	number, _ := syntax.Int(text, 1, membership.MaxFence) // 0 if there is none
+	if role == membership.Master {
+		m.fence, m.knowsFence = max(m.fence, membership.Fence(number)), true
 	}
-	return m.fence
+	return m.fence, m.knowsFence && (m.fence > 0 || number > 0)
 }
 
 // journalField adds i's journal summary to its row in SENTINEL MASTER or REPLICAS, if its supervisor has reported one.

@@ -73,11 +73,8 @@ func (s *supervisor) fenceCondition() membership.Condition {
 
 // followFence stores a change of the fence, and applies one that another server has seen. The next poll repeats a failed step.
 func (s *supervisor) followFence(ctx context.Context, info reply.Fields, reports []membership.Report) {
-	relayed := s.fence.stored
-	for _, r := range reports {
-		relayed = max(relayed, r.Fence)
-	}
-	if info["min_slaves_good_slaves"] == "" && !s.fence.stored.IsUp() && relayed == s.fence.stored {
+	relayed := membership.RelayOf(reports)
+	if info["min_slaves_good_slaves"] == "" && !s.fence.stored.IsUp() && s.fence.stored.Next(relayed, 0) == s.fence.stored {
 		return // the limit is off, and stays so
 	}
 	ctx, cancel := context.WithTimeout(ctx, slowPoll) // a server that hangs must not delay its registration

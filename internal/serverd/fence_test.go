@@ -74,3 +74,18 @@ func TestFenceAndItsFile(t *testing.T) {
 	h.write(fenceFile, "version 2\n")
 	require.ErrorContains(t, h.loadFence(), "delete "+h.path(fenceFile))
 }
+
+// Rule: M-43.
+func TestReplicaDropsTheFenceOfAnotherGroup(t *testing.T) {
+	h := newHost(t)
+	h.writeAppendOnly()
+	h.write(fenceFile, "version 1\nnumber 1\n")
+	require.True(t, h.restartsFenced(withAOF))
+	for _, report := range []string{"role replica", "role pending fence 0", "role master fence 0"} {
+		h.report(report, h.sentinels...)
+		require.Equal(t, "1000002", h.pollLimit("1000002"), report)
+	}
+	h.report("role replica fence 0", h.sentinels...)
+	require.Equal(t, "0", h.pollLimit("1000002"))
+	require.False(t, h.restartsFenced(withAOF))
+}

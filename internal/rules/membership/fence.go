@@ -15,7 +15,7 @@ const (
 // FenceMaxLag is the min-replicas-max-lag of a fence, which 0 would turn off.
 const FenceMaxLag = "10"
 
-// LiftFence is the command that lifts a group's fence. Any one of its servers accepts it.
+// LiftFence is the command that lifts a group's fence. It must be sent to the master.
 const LiftFence = "CONFIG SET min-replicas-to-write 0"
 
 // FenceField is the code of the condition, and the field of the reply to SENTINEL REGISTER, that have a Fence.
@@ -33,11 +33,29 @@ const MaxFence = 1 << 30
 // IsUp reports whether the group must refuse writes.
 func (f Fence) IsUp() bool { return f%2 == 1 }
 
-// Next returns a server's Fence, given the highest one that the Sentinels relay, and its min-replicas-to-write.
-func (f Fence) Next(relayed Fence, minReplicas int64) Fence {
+// RelayedFence is what the Sentinels report about a group's Fence. The zero value means that none knows it.
+type RelayedFence struct {
+	Highest Fence
+	// IsBinding says that the server is a replica in sync, so its own number may describe data that it no longer has.
+	IsBinding bool
+}
+
+// RelayOf combines the reports of all Sentinels.
+func RelayOf(reports []Report) (relayed RelayedFence) {
+	for _, r := range reports {
+		relayed.Highest = max(relayed.Highest, r.Fence)
+		relayed.IsBinding = relayed.IsBinding || r.HasFence && r.Role != Master && r.Role != Pending
+	}
+	return relayed
+}
+
+// Next returns a server's Fence, given what the Sentinels relay, and its min-replicas-to-write.
+func (f Fence) Next(relayed RelayedFence, minReplicas int64) Fence {
 	switch {
-	case relayed > f: // another server has seen a later decision
-		return relayed
+	case relayed.IsBinding: // a disk from a fenced group must not fence the group that it has joined
+		return relayed.Highest
+	case relayed.Highest > f: // an earlier master has seen a later decision
+		return relayed.Highest
 	case f.IsUp() && minReplicas < FenceTemporary: // the operator has lifted it; a further import only raises the value
 		return f + 1
 	case !f.IsUp() && (minReplicas == FenceRequested || minReplicas == FenceKept): // any other value is the operator's own

@@ -25,6 +25,7 @@ type Registration struct {
 	Share                       membership.GroupShare
 	Standing                    membership.Standing
 	Fence                       membership.Fence
+	HasFence                    bool // Fence is known, even if it is 0
 	MasterID                    string
 }
 
@@ -66,7 +67,7 @@ func (r *Registration) Reply() resp.Value {
 			add(membership.AllShares, "yes")
 		}
 	}
-	if r.Fence > 0 {
+	if r.HasFence {
 		add(membership.FenceField, strconv.FormatInt(int64(r.Fence), 10))
 	}
 	if r.Standing != "" {
