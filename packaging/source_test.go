@@ -68,7 +68,7 @@ func TestMakeInstall(t *testing.T) {
 		packageOnly := []string{"share/lintian/overrides/gosentinel", "share/doc/gosentinel/changelog.gz", "share/doc/gosentinel/gosentinel.cdx.json"}
 		require.ElementsMatch(t, filesBelow(t, packaged+"/usr"), append(filesBelow(t, prefix), packageOnly...))
 		require.Equal(t, []string{strings.TrimPrefix(needrestartFile, "/etc/")}, filesBelow(t, root+"/etc"))
-		require.Equal(t, read(t, packaged+needrestartFile), read(t, root+needrestartFile))
+		shell(t, root, "cmp "+packaged+needrestartFile+" "+root+needrestartFile)
 	})
 
 	t.Run("the guide's paths exist", func(t *testing.T) {
