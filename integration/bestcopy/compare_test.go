@@ -185,6 +185,7 @@ func play(s scenario, programs testbed.Programs, kind testbed.Kind, limit time.D
 	if result.err != nil {
 		return result
 	}
+	g.hasOperator = s.sentinels == allLoseFiles
 	result.outcome, result.err = g.finalState(limit)
 	if result.err == nil && result.writes > s.best() {
 		result.err = fmt.Errorf("%d writes survived, but the scenario expects at most %d", result.writes, s.best())

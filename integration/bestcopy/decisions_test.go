@@ -11,6 +11,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 )
 
 const (
@@ -160,9 +161,17 @@ func TestMasterOfAnotherGroupIsNotAdopted(t *testing.T) {
 	}
 }
 
-func TestConfigurationThatNamesAReplicaFindsTheMaster(t *testing.T) {
+func TestConfigurationThatNamesAReplicaFindsTheMasterOnCommand(t *testing.T) {
+	tier.Gate(t)
 	t.Parallel()
-	g := loadedGroup(t, groupOptions{persistence: []persistence{memoryOnly, memoryOnly, memoryOnly}, monitored: 1})
+	g := testGroup(t, groupOptions{persistence: []persistence{memoryOnly, memoryOnly, memoryOnly}, monitored: 1})
+	for range g.options.persistence {
+		require.NoError(t, g.addServer())
+	}
+	require.NoError(t, g.finishFirstSync())
+	require.NoError(t, g.fill(g.Redis[0], allWrites))
+	require.NoError(t, g.addSentinels())
+	g.hasOperator = true
 	require.Equal(t, g.Redis[0].Name, requireFinal(t, g, allWrites).Name)
 }
 

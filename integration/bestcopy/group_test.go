@@ -72,6 +72,7 @@ type group struct {
 	data        *workload.Data
 	checkpoints map[int]workload.Checkpoint // by the number of writes
 	backup      []byte                      // the master's snapshot before the fault
+	hasOperator bool                        // who runs the command for which Sentinels without any files wait
 }
 
 func newGroup(bed *testbed.Bed, o groupOptions) *group {

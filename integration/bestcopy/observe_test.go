@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"time"
 
@@ -181,10 +182,23 @@ func (o outcome) String() string {
 // serves reports whether the group is up with at least that many writes.
 func (o outcome) serves(writes int) bool { return o.up && o.writes >= writes }
 
+// permitAdoption names the source that a Sentinel without evidence has asked for.
+func (g *group) permitAdoption() {
+	advice := regexp.MustCompile("config set " + g.Name + " adopt-source ([^`]+)`")
+	for _, s := range g.Sentinels {
+		if match := advice.FindStringSubmatch(s.Tail(1 << 20)); match != nil {
+			_, _ = s.Do("SENTINEL", "SET", g.Name, "gosentinel-adopt-source", match[1]) // the next poll repeats it
+		}
+	}
+}
+
 // finalState waits up to limit for the group to converge, checks that it stays converged on
 // the same master, and returns the outcome. An error means that it could not be measured.
 func (g *group) finalState(limit time.Duration) (outcome, error) {
 	unsettled := poll(limit, func() error {
+		if g.hasOperator {
+			g.permitAdoption()
+		}
 		first, err := g.converged()
 		if err != nil {
 			return err
