@@ -74,7 +74,7 @@ func (c *Core) sourceListing(m *master) bestcopy.Listing {
 
 // resolveListings starts the lookups that sourceListing needs, because a file and INFO can spell an address differently.
 func (c *Core) resolveListings(m *master) {
-	if m.copies.history.Known() || m.role != replication.Replica || !m.info.LinkUp {
+	if m.copies.history.Known() || m.role != replication.Replica || m.info.Detached() {
 		return
 	}
 	c.addressOrLookup(m.info.MasterHost, m.info.MasterPort)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"gosentinel/internal/rules/membership"
 	"gosentinel/replication"
 )
 
@@ -94,6 +95,8 @@ func (t *table) upstream() (int, Objection) {
 	switch {
 	case t.Mode != Asynchronous, t.Manual, t.Promoting:
 		return None, Objection{}
+	case t.copiesUnlistedSource() && (t.linkMayReturn() || len(t.where(t.isPromotable)) == 0):
+		return None, Objection{cause: sourceUnlisted} // a brief outage must not end a migration
 	case !t.available(Master), !isLinked(master.Info), k == None:
 		return None, Objection{}
 	case !t.History.Known() && !t.isListed(k):
@@ -117,6 +120,24 @@ func (t *table) upstream() (int, Objection) {
 		return None, Objection{}
 	}
 	return k, Objection{}
+}
+
+// copiesUnlistedSource reports whether the configured master may be the target of a migration, whatever the state of its link.
+func (t *table) copiesUnlistedSource() bool {
+	master := &t.Servers[Master]
+	return t.available(Master) && master.Follows == Outside && !membership.Unassigned(master.Info) && !t.History.Known() && !t.isListed(Outside)
+}
+
+// linkMayReturn reports whether the master's link has been down for less time than Redis Sentinel waits for a master
+// that reports the replica role.
+func (t *table) linkMayReturn() bool {
+	const roleGrace = 20 * time.Second
+	in := t.Servers[Master].Info
+	downFor := in.LinkDown
+	if !hasHadLink(in) {
+		downFor = in.Uptime
+	}
+	return in.LinkUp || in.Syncing || downFor < t.DownAfter+roleGrace
 }
 
 // isListed reports whether this Sentinel's files, or an operator, name the master's source k as a member.

@@ -2,6 +2,7 @@ package bestcopy
 
 import (
 	"testing"
+	"time"
 
 	"gosentinel/replication"
 )
@@ -28,6 +29,19 @@ func TestAdoptionNeedsEvidence(t *testing.T) {
 	runDecisions(t, []decisionCase{
 		{"an unlisted source", "wait", loneSeed},
 		{"an unlisted source, and a current replica", "wait", seedLeavesGroup},
+		{"an unlisted source whose link has just dropped", "wait", func(g *testGroup) {
+			seedLeavesGroup(g)
+			g.info(Master).LinkUp, g.info(Master).LinkDown = false, 3*time.Second
+		}},
+		{"an unlisted source that has gone, and a current replica", "promote current r1", func(g *testGroup) {
+			seedLeavesGroup(g)
+			g.info(Master).LinkUp, g.info(Master).LinkDown = false, time.Minute
+		}},
+		{"a restarted copy that has not reached its unlisted source", "wait", func(g *testGroup) {
+			loneSeed(g)
+			in := g.info(Master)
+			in.LinkUp, in.LinkDown, in.Uptime = false, -time.Second, time.Hour
+		}},
 		{"an unlisted source that shares the seed's past", "wait", func(g *testGroup) {
 			loneSeed(g)
 			g.info(Master).ReplID2, g.Upstream.ReplID2 = "a", "a"

@@ -381,6 +381,8 @@ func (t *table) mayRestoreMaster() bool {
 		return false // the request needs a replica
 	case !t.available(Master), s.Info.Role != replication.Replica, s.Info.LinkUp:
 		return false
+	case !t.Manual && t.copiesUnlistedSource():
+		return false // its promotion would silently end the copying
 	case s.Info.Syncing && !s.Restarted:
 		return false // an operator has demoted it, and its source is only slow
 	case hasHadLink(s.Info) && !t.followsReplica(Master):
