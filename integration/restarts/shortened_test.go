@@ -2,10 +2,14 @@ package restarts
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -85,6 +89,26 @@ func (s *stored) awaitSynced(size int64) {
 	})
 }
 
+// followAdvice waits until an asynchronous group has stopped for the master's shortened file, and applies one of its remedies.
+func (g *storedGroup) followAdvice(program string, master *stored, keepsMaster bool) {
+	var advice []string
+	fixture.Until(g.t, patience, func() error {
+		advice = regexp.MustCompile("`gosentinel (failover [^`]+)`.* delete (\\S+) in its directory").FindStringSubmatch(g.sentinels[0].Tail(1 << 20))
+		if advice == nil {
+			return errors.New("the Sentinel has named no remedy")
+		}
+		return nil
+	})
+	if keepsMaster {
+		require.NoError(g.t, os.Remove(filepath.Join(master.dir, advice[2])))
+		master.crash(master.pid())
+		require.NoError(g.t, master.Start())
+		return
+	}
+	out, err := exec.Command(program, append(strings.Fields(advice[1]), "--yes", "--sentinel", fmt.Sprint("127.0.0.1:", g.sentinelPort))...).CombinedOutput()
+	require.NoError(g.t, err, string(out))
+}
+
 // The lost write changes no key count.
 //
 // Rule: SY-32.
@@ -94,7 +118,7 @@ func TestShortenedFileOverwritesNoCompleteCopy(t *testing.T) {
 	for label, c := range map[string]struct {
 		servers, syncReplicas int
 		want                  string
-	}{"synchronous": {3, 1, "new"}, "asynchronous": {2, 0, "new"}, "lone server": {1, 0, "old"}} {
+	}{"synchronous": {3, 1, "new"}, "asynchronous": {2, 0, "new"}, "asynchronous, master kept": {2, 0, "old"}, "lone server": {1, 0, "old"}} {
 		t.Run(label, func(t *testing.T) {
 			t.Parallel()
 			fixture.EachServer(t, func(t *testing.T, server testbed.Programs) {
@@ -121,6 +145,9 @@ func TestShortenedFileOverwritesNoCompleteCopy(t *testing.T) {
 						require.NoError(t, s.Start())
 					}
 				})
+				if c.servers == 2 {
+					g.followAdvice(server.Ours, master, c.want == "old")
+				}
 				require.Equal(t, c.want, g.master(g.servers...).do("GET", "k"))
 				require.Len(t, master.files("shortened-*"), 1)
 			})

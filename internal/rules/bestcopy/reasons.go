@@ -25,7 +25,11 @@ const (
 	MasterRunning              // the master is running, and no replica is known to have its data
 	MasterMayRestart           // every replica fell behind, and the master may restart with its data
 	UnlistedSource             // the master replicates from a server that is not known to be a member
+	ShortenedMaster            // the master's file has lost writes, and no replica is known to be current
 )
+
+// NeedsOperator reports whether only an operator's command ends the wait.
+func (c WaitCause) NeedsOperator() bool { return c == UnlistedSource || c == ShortenedMaster }
 
 // Reason says why a decision is Wait. Reasons are equal if their wording is.
 type Reason struct {
@@ -52,6 +56,8 @@ func (r Reason) String() string {
 		return "master " + r.Server + " is running, and no replica is known to have its data"
 	case MasterMayRestart:
 		return "every replica fell behind before master " + r.Server + " failed, and it may restart with its data"
+	case ShortenedMaster:
+		return "the master's append-only file has lost writes, and nothing shows that " + r.Server + " or another replica has them all"
 	case UnlistedSource:
 		return "the configured master is a replica of " + r.Server + ", which is not known to belong to this group"
 	}

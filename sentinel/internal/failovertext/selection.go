@@ -21,7 +21,7 @@ type Selection struct {
 // Postponed returns the line for a promotion that waits.
 func (s Selection) Postponed() string {
 	text := fmt.Sprintf("Failover of '%s' is postponed: %s", s.Master, s.Wait)
-	if !s.Decision.AwaitsMaster && s.Decision.Reason.Cause != bestcopy.UnlistedSource {
+	if !s.Decision.AwaitsMaster && !s.Decision.Reason.Cause.NeedsOperator() {
 		text += ". Run SENTINEL FAILOVER to promote it now"
 	}
 	return text
@@ -46,7 +46,7 @@ func (s Selection) Failure() (line string, ok bool) {
 	switch d := s.Decision; {
 	case d.Guarded:
 		return "Failover of '" + s.Master + "' aborted: " + refusal.NotInSyncAdvice, true
-	case d.AwaitsMaster, d.Reason.Cause == bestcopy.UnlistedSource:
+	case d.AwaitsMaster, d.Reason.Cause.NeedsOperator():
 		return "Failover of '" + s.Master + "' refused: " + s.Wait, true
 	case d.Reason.Exists() && !s.IsManual:
 		return fmt.Sprintf("No server of '%s' can be promoted without risking data: %s. Bring the missing server back, or run SENTINEL FAILOVER to accept the loss", s.Master, s.Wait), true

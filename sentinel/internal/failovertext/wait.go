@@ -25,6 +25,9 @@ func Wait(d *bestcopy.Decision, m Master, now time.Duration) string {
 		return ""
 	case d.Reason.Cause == bestcopy.UnlistedSource:
 		return d.Reason.String() + ". " + StepForUnlistedSource(m.Name, d.Reason.Server)
+	case d.Reason.Cause == bestcopy.ShortenedMaster:
+		return d.Reason.String() + ". Promote the replica that was in sync last, for example with " + advice.Gosentinel("failover", m.Name, "--to", d.Reason.Server) +
+			". To keep the master's data instead, delete appendonly.aof.synced in its directory and restart it"
 	case d.AwaitsMaster:
 		args := []string{"failover", m.Name}
 		if d.NeedsForce {
