@@ -41,11 +41,7 @@ func (c *Core) seedAdvice(m *master) string {
 	if m.role != replication.Replica {
 		return ""
 	}
-	d := c.automaticDecision(m)
-	if d.Reason.Cause != bestcopy.UnlistedSource {
-		return ""
-	}
-	return failovertext.StepForUnlistedSource(m.name, d.Reason.Server)
+	return failovertext.OperatorStep(m.name, c.automaticDecision(m).Reason)
 }
 
 // sourceListing returns what names the server that m replicates from as a member, apart from the known replicas. The

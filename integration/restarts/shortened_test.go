@@ -8,9 +8,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -18,6 +20,8 @@ import (
 	"gosentinel/internal/testkit/testbed"
 	"gosentinel/internal/testkit/tier"
 )
+
+const failoverTimeout = 6 * time.Second
 
 // storedGroup is supervised servers with append-only files, and three Sentinels.
 type storedGroup struct {
@@ -38,7 +42,7 @@ func startStoredGroup(t *testing.T, bed *testbed.Bed, servers, syncReplicas int)
 		sentinel, err := bed.Sentinel(fmt.Sprint("sentinel", port), testbed.SentinelOptions{Kind: testbed.Ours, Port: port, Lines: []string{
 			"sentinel monitor " + name + " 127.0.0.1 " + first.port + " 2",
 			"sentinel down-after-milliseconds " + name + " 3000",
-			"sentinel failover-timeout " + name + " 6000",
+			fmt.Sprint("sentinel failover-timeout ", name, " ", failoverTimeout.Milliseconds()),
 			"#gosentinel sync-replicas " + name + " " + strconv.Itoa(syncReplicas),
 			"#gosentinel auth-pass-file " + name + " " + first.secret,
 			"#gosentinel sentinel-pass-file " + first.secret,
@@ -101,10 +105,14 @@ func (g *storedGroup) followAdvice(program string, master *stored, keepsMaster b
 	})
 	if keepsMaster {
 		require.NoError(g.t, os.Remove(filepath.Join(master.dir, advice[2])))
+		time.Sleep(failoverTimeout) // a missing master would no longer be awaited
 		master.crash(master.pid())
+		time.Sleep(3 * time.Second) // the length of the repair
 		require.NoError(g.t, master.Start())
 		return
 	}
+	replica := g.servers[slices.IndexFunc(g.servers, func(s *stored) bool { return s != master })]
+	advice[1] = strings.Replace(advice[1], "HOST:PORT", "127.0.0.1:"+replica.port, 1)
 	out, err := exec.Command(program, append(strings.Fields(advice[1]), "--yes", "--sentinel", fmt.Sprint("127.0.0.1:", g.sentinelPort))...).CombinedOutput()
 	require.NoError(g.t, err, string(out))
 }

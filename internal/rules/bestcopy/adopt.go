@@ -11,6 +11,9 @@ import (
 // roleAge is how old the INFO may be that shows a server as the master to adopt.
 const roleAge = 2 * time.Second
 
+// roleGrace is what Redis Sentinel adds to down-after for a master that reports the replica role.
+const roleGrace = 20 * time.Second
+
 // successor returns the server that has already taken the master's place, or None. It may have
 // accepted writes, so any other choice would lose them.
 //
@@ -125,13 +128,13 @@ func (t *table) upstream() (int, Objection) {
 // copiesUnlistedSource reports whether the configured master may be the target of a migration, whatever the state of its link.
 func (t *table) copiesUnlistedSource() bool {
 	master := &t.Servers[Master]
-	return t.available(Master) && master.Follows == Outside && !membership.Unassigned(master.Info) && !t.History.Known() && !t.isListed(Outside)
+	mayBeRestarting := t.Now < master.Since+t.DownAfter+roleGrace
+	return (t.available(Master) || mayBeRestarting) && master.Follows == Outside && !membership.Unassigned(master.Info) && !t.History.Known() && !t.isListed(Outside)
 }
 
 // linkMayReturn reports whether the master's link has been down for less time than Redis Sentinel waits for a master
 // that reports the replica role.
 func (t *table) linkMayReturn() bool {
-	const roleGrace = 20 * time.Second
 	in := t.Servers[Master].Info
 	downFor := in.LinkDown
 	if !hasHadLink(in) {

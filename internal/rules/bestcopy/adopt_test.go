@@ -33,6 +33,10 @@ func TestAdoptionNeedsEvidence(t *testing.T) {
 			seedLeavesGroup(g)
 			g.info(Master).LinkUp, g.info(Master).LinkDown = false, 3*time.Second
 		}},
+		{"the target of a migration is restarting", "wait", func(g *testGroup) {
+			seedLeavesGroup(g)
+			g.stops(Master)
+		}},
 		{"an unlisted source that has gone, and a current replica", "promote current r1", func(g *testGroup) {
 			seedLeavesGroup(g)
 			g.info(Master).LinkUp, g.info(Master).LinkDown = false, time.Minute

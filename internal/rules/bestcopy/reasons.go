@@ -57,7 +57,7 @@ func (r Reason) String() string {
 	case MasterMayRestart:
 		return "every replica fell behind before master " + r.Server + " failed, and it may restart with its data"
 	case ShortenedMaster:
-		return "the master's append-only file has lost writes, and nothing shows that " + r.Server + " or another replica has them all"
+		return "the master's append-only file has lost writes, and nothing shows which replica has them all"
 	case UnlistedSource:
 		return "the configured master is a replica of " + r.Server + ", which is not known to belong to this group"
 	}

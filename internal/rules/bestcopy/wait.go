@@ -17,9 +17,10 @@ func (t *table) waitOrPromote(best int, estimate bool) Decision {
 		reason := Reason{Cause: LinkAgeUnknown, Server: s.Name}
 		return Decision{Action: Wait, Server: best, Basis: BestAvailable, Deadline: Forever, Reason: reason, AwaitsMaster: true}
 	}
-	// The master's shortened file lacks some writes, but a replica that stopped earlier may lack many more.
-	if best != Master && t.Mode == Asynchronous && t.Policy.Wait != 0 && t.available(Master) && membership.Shortened(t.Servers[Master].Info) {
-		return Decision{Action: Wait, Server: best, Basis: BestAvailable, Deadline: Forever, Reason: Reason{Cause: ShortenedMaster, Server: s.Name}}
+	// The master's shortened file lacks some writes, but a replica that stopped earlier may lack many more. The wait
+	// continues while that master is stopped for its repair.
+	if best != Master && t.Mode == Asynchronous && t.Policy.Wait != 0 && membership.Shortened(t.Servers[Master].Info) {
+		return Decision{Action: Wait, Server: best, Basis: BestAvailable, Deadline: Forever, Reason: Reason{Cause: ShortenedMaster}}
 	}
 	rivals := t.where(func(k int) bool { return t.isRival(k, best) })
 	awaited := slices.DeleteFunc(slices.Clone(rivals), func(k int) bool { return !t.isWorthAwaiting(k, best) })

@@ -23,11 +23,8 @@ func Wait(d *bestcopy.Decision, m Master, now time.Duration) string {
 	switch {
 	case d.Action != bestcopy.Wait:
 		return ""
-	case d.Reason.Cause == bestcopy.UnlistedSource:
-		return d.Reason.String() + ". " + StepForUnlistedSource(m.Name, d.Reason.Server)
-	case d.Reason.Cause == bestcopy.ShortenedMaster:
-		return d.Reason.String() + ". Promote the replica that was in sync last, for example with " + advice.Gosentinel("failover", m.Name, "--to", d.Reason.Server) +
-			". To keep the master's data instead, delete appendonly.aof.synced in its directory and restart it"
+	case d.Reason.Cause.NeedsOperator():
+		return d.Reason.String() + ". " + OperatorStep(m.Name, d.Reason)
 	case d.AwaitsMaster:
 		args := []string{"failover", m.Name}
 		if d.NeedsForce {
@@ -44,10 +41,17 @@ func Wait(d *bestcopy.Decision, m Master, now time.Duration) string {
 	return text
 }
 
-// StepForUnlistedSource says how an operator ends the wait for a master that replicates from source.
-func StepForUnlistedSource(master, source string) string {
-	return "If this is a migration or a copy, end it with REPLICAOF NO ONE on the configured master when the data has arrived. " +
-		"If that server is this group's master, follow it with " + advice.Gosentinel("config", "set", master, "adopt-source", source)
+// OperatorStep says how an operator ends a wait that nothing else ends, or returns "".
+func OperatorStep(master string, why bestcopy.Reason) string {
+	switch why.Cause {
+	case bestcopy.UnlistedSource:
+		return "If this is a migration or a copy, end it with REPLICAOF NO ONE on the configured master when the data has arrived. " +
+			"If that server is this group's master, follow it with " + advice.Gosentinel("config", "set", master, "adopt-source", why.Server)
+	case bestcopy.ShortenedMaster: // it names no replica, because the ranking may prefer a stale one
+		return "Compare the replicas' data, and promote the most recent with " + advice.Gosentinel("failover", master, "--to", "HOST:PORT") +
+			". To keep the master's data instead, delete appendonly.aof.synced in its directory and restart it"
+	}
+	return ""
 }
 
 func stepForAwaitedMaster(d *bestcopy.Decision, m Master) string {
