@@ -397,15 +397,25 @@ func scrapeOutdatedHost(t *testing.T, verified *sync.Map) {
 	g := startScrapedGroup(t, bed, 1, 1, "sentinel down-after-milliseconds mm 60000")
 	p := startPrometheus(t, bed, verified, g.targets...)
 	// A report expires, so each is repeated, as a supervisor does.
-	report := func(server *testbed.Redis, revision string) *testbed.Process {
+	report := func(server *testbed.Redis, condition, text string) *testbed.Process {
 		_, runID, _ := strings.Cut(must(server.Do("INFO", "server")).Str, "run_id:")
-		return must(bed.Program(server.Name+"-revision"+revision, bed.Programs.CLI, "-u", "redis://"+g.Sentinels[0].Addr(), "-r", "-1", "-i", "1",
-			"SENTINEL", "REGISTER", "mm", server.Host, strconv.Itoa(server.Port), strings.Fields(runID)[0], "CONDITION", "revision", revision))
+		return must(bed.Program(server.Name+"-"+condition+text, bed.Programs.CLI, "-u", "redis://"+g.Sentinels[0].Addr(), "-r", "-1", "-i", "1",
+			"SENTINEL", "REGISTER", "mm", server.Host, strconv.Itoa(server.Port), strings.Fields(runID)[0], "CONDITION", condition, text))
 	}
-	report(g.Redis[0], "2")
-	outdated := report(g.Redis[1], "1")
+	report(g.Redis[0], "revision", "2")
+	outdated := report(g.Redis[1], "revision", "1")
 	p.expectAlerts("ConfigOutdated")
 	outdated.Kill()
-	report(g.Redis[1], "2")
+	current := report(g.Redis[1], "revision", "2")
+	p.expectAlerts()
+
+	current.Kill()
+	backUp := func(age time.Duration) *testbed.Process {
+		return report(g.Redis[1], "last-backup", strconv.FormatInt(time.Now().Add(-age).Unix(), 10))
+	}
+	overdue := backUp(31 * time.Hour)
+	p.expectAlerts("BackupOverdue")
+	overdue.Kill()
+	backUp(time.Hour)
 	p.expectAlerts()
 }
